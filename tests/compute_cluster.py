@@ -11,7 +11,7 @@ from ipaddress import IPv4Address
 
 from fournines.blueprint.contribution import Contribution, Exchange, Invariant, Members
 from fournines.blueprint.files import NodeFile
-from fournines.blueprint.predicate import All, Fact, Judgement, OnEvery, OnOthers
+from fournines.blueprint.predicate import All, Evaluation, Fact, OnEvery, OnOthers
 from fournines.blueprint.requests import Run, Unit
 from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Gate, On, Service, Step
@@ -24,15 +24,15 @@ from store_cluster import FRONT, NODES, STORE, World, make_cluster, text_at
 
 UNIT, CONFIG = "agent.service", "/etc/agent.conf"
 STATE, REGISTER = Run(("agent-state",)), Run(("register-agents",))
-READY = Fact("agent.state", wanted="ready")
+READY = Fact("agent.state", desired="ready")
 
 
 class Listed:
     """The first controller does not list the node as down."""
 
-    def judge(self, snapshot, node):
+    def evaluate(self, snapshot, node):
         down = snapshot.value("ctl1", "agent.down")
-        return Judgement(node not in down if isinstance(down, list) else None, f"{node}: listing")
+        return Evaluation(node not in down if isinstance(down, list) else None, f"{node}: listing")
 
     def __str__(self):
         return "it is listed"

@@ -67,10 +67,10 @@ def as_recorded(pytestconfig: pytest.Config) -> Callable[[Path, str], None]:
 @pytest.fixture
 def tool(request: pytest.FixtureRequest) -> str:
     """The program that the test's mark names."""
-    wanted, package = map(str, request.node.get_closest_marker("tool").args)
-    found = shutil.which(wanted, path="/usr/sbin:/usr/bin:/sbin:/bin")
-    if not found and "*" in wanted:
-        found = next((str(path) for path in sorted(Path("/").glob(wanted.lstrip("/")))), None)
+    desired, package = map(str, request.node.get_closest_marker("tool").args)
+    found = shutil.which(desired, path="/usr/sbin:/usr/bin:/sbin:/bin")
+    if not found and "*" in desired:
+        found = next((str(path) for path in sorted(Path("/").glob(desired.lstrip("/")))), None)
     if not found:
-        pytest.skip(f"needs {wanted}, from the Debian package {package}")
+        pytest.skip(f"needs {desired}, from the Debian package {package}")
     return found

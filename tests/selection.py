@@ -68,12 +68,12 @@ def mark(item: pytest.Item) -> None:
 def select(items: list[pytest.Item], areas: str) -> list[pytest.Item]:
     """``areas`` is a comma-separated list, or empty for all."""
     items = [item for item in items if applies(item)]
-    wanted, known = set(filter(None, areas.split(","))), {area_of(item) for item in items}
-    if wanted == {"list"}:
+    desired, known = set(filter(None, areas.split(","))), {area_of(item) for item in items}
+    if desired == {"list"}:
         pytest.exit(f"areas: {', '.join(sorted(known))}", returncode=0)
-    if wanted - known:
+    if desired - known:
         raise pytest.UsageError(f"unknown area in {areas}; choose from: {', '.join(sorted(known))}")
-    return [item for item in items if not wanted or area_of(item) in wanted]
+    return [item for item in items if not desired or area_of(item) in desired]
 
 
 def order(item: pytest.Item) -> tuple[object, ...]:

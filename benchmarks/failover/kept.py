@@ -10,7 +10,7 @@ from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Any
 
-from fournines.drills.store.reevaluate import judged
+from fournines.drills.store.reevaluate import reevaluate
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,7 +58,7 @@ class Run:
         folder = root / self.folder
         if not folder.is_dir():
             return self
-        now = Run.of(self.example, self.profile, self.at, judged(folder).as_data())
+        now = Run.of(self.example, self.profile, self.at, reevaluate(folder).as_data())
         return replace(now, folder=self.folder, additions_s=self.additions_s)
 
     def gap_s(self, path: str) -> float:

@@ -34,7 +34,7 @@ from table import summary
 from fournines.api.context import open_cluster
 from fournines.cli.options import duration
 from fournines.errors import FourninesError
-from fournines.lab.paths import Places
+from fournines.lab.paths import Paths
 
 ROOT = Path(__file__).resolve().parents[2]
 EXAMPLES = ROOT / "examples"
@@ -80,7 +80,7 @@ def main(arguments: Sequence[str]) -> int:
 
 def _refuse_other_labs() -> None:
     """Another lab shares the CPUs and would lengthen every gap without showing in the results."""
-    if others := sorted(lab.name for lab in Places().labs.glob("*") if lab.name != CLUSTER):
+    if others := sorted(lab.name for lab in Paths().labs.glob("*") if lab.name != CLUSTER):
         sys.exit(f"another lab is up and would slow this one down: {', '.join(others)}\n"
                  "take it down first: fournines lab down FILE")
 

@@ -36,10 +36,10 @@ from fournines.drills.clients.process import client_process
 from fournines.drills.model.settings import PERIOD_S
 from fournines.lab.lab import Lab
 from fournines.layers.api.agent_check import UNIT as AGENT_CHECK
-from fournines.layers.cache.artifacts import GUARD_UNIT as CACHE_GUARD
+from fournines.layers.cache.artifacts import WATCHDOG_UNIT as CACHE_WATCHDOG
 from fournines.layers.loadbalancer.haproxy_config import SOCKET
 from fournines.layers.loadbalancer.vrrp_quorum import UNIT as VRRP_QUORUM
-from fournines.layers.messaging.artifacts import GUARD_UNIT as BROKER_GUARD
+from fournines.layers.messaging.artifacts import WATCHDOG_UNIT as BROKER_WATCHDOG
 from fournines.nodes.node import Node
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -66,8 +66,8 @@ def _queries(node: str) -> Mapping[str, Request]:
         "synthetic check failed": Run((*JOURNAL, AGENT_CHECK, "-g", "does not serve"), check=False),
         "Galera member suspected": Run((*JOURNAL, "mariadb", "-g", "suspecting node"), check=False),
         "broker declared down": Run(("grep", "-hE", "node rabbit@[^ ]+ down:", log), check=False),
-        "broker restarted": Run((*JOURNAL, BROKER_GUARD, "-g", "^this broker"), check=False),
-        "cache flushed": Run((*JOURNAL, CACHE_GUARD, "-g", "^flushed"), check=False),
+        "broker restarted": Run((*JOURNAL, BROKER_WATCHDOG, "-g", "^this broker"), check=False),
+        "cache flushed": Run((*JOURNAL, CACHE_WATCHDOG, "-g", "^flushed"), check=False),
     }
 
 

@@ -36,14 +36,14 @@ def described(kind):
     return {name: value for name, value in found.items() if value is not None}
 
 
-def of_packages(wanted=""):
+def of_packages(desired=""):
     for distribution in distributions():
         for point in distribution.entry_points:
-            if point.group == GROUP and wanted in ("", point.name):
+            if point.group == GROUP and desired in ("", point.name):
                 try:
                     rows = list(options(point.load()()))
                 except Exception:
-                    if wanted:
+                    if desired:
                         print(f"{point.name}: {traceback.format_exc(limit=-1)}", file=sys.stderr)
                         rows = None
                     else:

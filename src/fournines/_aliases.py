@@ -22,7 +22,8 @@ MODULES = {
     "cli.describing": "cli.check",
     "cli.drill_place": "api.drill_environment",
     "cli.drilling": "cli.drill",
-    "cli.judging": "cli.drill_judge",
+    "cli.drill_judge": "cli.drill_reevaluate",
+    "cli.judging": "cli.drill_reevaluate",
     "cli.looking": "cli.status",
     "cli.machines": "cli.lab",
     "cli.opened": "api.context",
@@ -207,11 +208,13 @@ NAMES = {
     "audit.commands.LOOKS": "audit.commands.COMMANDS",
     "audit.commands.Look": "audit.commands.Command",
     "audit.evaluate.Verdict": "audit.evaluate.Violation",
+    "audit.evaluate.judge": "audit.evaluate.evaluate",
     "audit.live.LOOK_TIMEOUT_S": "audit.live.COMMAND_TIMEOUT_S",
     "audit.rules.active_passive.nobody_behind": "audit.rules.active_passive.no_service_behind",
     "audit.rules.addresses.EVERYWHERE": "audit.dependencies.machines.EVERYWHERE",
     "audit.rules.addresses.LOOPBACK": "audit.rules.memcached.LOOPBACK",
     "audit.rules.constraints.LOOKS": "audit.rules.constraints.MONITORS",
+    "audit.rules.scripts.changing_look": "audit.rules.scripts.check_with_side_effects",
     "audit.rules.state.unwell_member": "audit.rules.state.unhealthy_member",
     "audit.spof.model.Plant": "audit.spof.model.DependencyModel",
     "audit.spof.model.Service": "audit.spof.model.ModelService",
@@ -224,11 +227,13 @@ NAMES = {
     "blueprint.boot_disabled.LeftAlone": "blueprint.boot_disabled.BootDisabled",
     "blueprint.contribution.Proof": "blueprint.contribution.SelfTest",
     "blueprint.contribution.Seat": "blueprint.contribution.Singleton",
+    "blueprint.predicate.Judgement": "blueprint.predicate.Evaluation",
     "blueprint.running_config.InForce": "blueprint.running_config.RunningConfig",
     # cli
     "cli.apply.certificates": "cli.operations.rotate.certificates",
     "cli.apply.fernet": "cli.operations.rotate.fernet",
     "cli.audit.CLUSTER_FILES": "api.auditing.CLUSTER_FILES",
+    "cli.drill_reevaluate.judge": "cli.drill_reevaluate.drill_reevaluate",
     "cli.lab.Bmc": "cli.lab_faults.Bmc",
     "cli.lab.Cable": "cli.lab_faults.LinkAction",
     "cli.lab.Power": "cli.lab_faults.Power",
@@ -277,6 +282,8 @@ NAMES = {
     "layers.ovn.chassis.SWITCH_UNIT": "_adapters.SWITCH_UNIT",
     # drills
     "drills.analysis.evaluate.WHOLE_AGAIN": "drills.analysis.evaluate.HEALTHY_AGAIN",
+    "drills.analysis.evaluate.judge": "drills.analysis.evaluate.evaluate",
+    "drills.analysis.expectation.Judge": "drills.analysis.expectation.Evaluator",
     "drills.analysis.predicted_gap.Foreseen": "drills.analysis.predicted_gap.PredictedGap",
     "drills.analysis.predicted_gap.foreseen_by": "drills.analysis.predicted_gap.gap_of_chain",
     "drills.analysis.predicted_gap.foreseen_from_data": "drills.analysis.predicted_gap.predicted_from_data",
@@ -357,11 +364,14 @@ NAMES = {
     "drills.run.convergence.redundancy_from_data": "drills.model.redundancy.redundancy_from_data",
     "drills.run.series_runner.WHOLE_WITHIN_S": "drills.run.series_runner.HEALTHY_WITHIN_S",
     "drills.run.series_runner.become_whole": "drills.run.series_runner.become_healthy",
+    "drills.store.reevaluate.judged": "drills.store.reevaluate.reevaluate",
     # engine
     "engine.apply.Outcome": "engine.apply.ActionOutcome",
     "engine.status.ProofStatus": "engine.status.SelfTestStatus",
     "engine.status.SeatStatus": "engine.status.SingletonStatus",
     "engine.steps.decide.Verdict": "engine.steps.decide.DecisionKind",
+    "engine.steps.decide.guard_now": "engine.steps.decide.precondition_now",
+    "engine.steps.desired_state.FilesAsWanted": "engine.steps.desired_state.FilesAsDesired",
     # lab
     "lab.bmc.Access": "lab.bmc.control.Access",
     "lab.bmc.Bmc": "lab.bmc.control.Bmc",
@@ -396,6 +406,10 @@ NAMES = {
     "lab.image.publish": "lab.image.builder.publish",
     "lab.image.root_of": "lab.image.builder.root_of",
     "lab.network.bridges.Cables": "lab.network.bridges.LabLinks",
+    "lab.paths.BmcPlaces": "lab.paths.BmcPaths",
+    "lab.paths.LabPlaces": "lab.paths.LabPaths",
+    "lab.paths.NodePlaces": "lab.paths.NodePaths",
+    "lab.paths.Places": "lab.paths.Paths",
     # layers
     "layers.api.health.ERRANDS": "layers.api.health.AGENT_CHECK",
     "layers.api.health.parse_errands": "layers.api.health.parse_agent_check",
@@ -403,11 +417,35 @@ NAMES = {
     "layers.api.node.errands.Errand": "layers.api.node.errands.ServiceCheck",
     "layers.api.node.leave.LOOK_EVERY_S": "layers.api.node.leave.POLL_S",
     "layers.api.records.errands": "layers.api.records.check_urls",
+    "layers.api.services.heat.GUARD": "layers.api.services.heat.WATCHDOG",
+    "layers.api.services.heat.GUARD_SETTINGS": "layers.api.services.heat.WATCHDOG_SETTINGS",
+    "layers.api.services.heat.GUARD_UNIT": "layers.api.services.heat.WATCHDOG_UNIT",
+    "layers.api.services.telemetry.ceilometer_agents.GUARD":
+        "layers.api.services.telemetry.ceilometer_agents.WATCHDOG",
+    "layers.api.services.telemetry.ceilometer_agents.GUARD_UNIT":
+        "layers.api.services.telemetry.ceilometer_agents.WATCHDOG_UNIT",
+    "layers.cache.artifacts.GUARD": "layers.cache.artifacts.WATCHDOG",
+    "layers.cache.artifacts.GUARD_FILES": "layers.cache.artifacts.WATCHDOG_FILES",
+    "layers.cache.artifacts.GUARD_UNIT": "layers.cache.artifacts.WATCHDOG_UNIT",
+    "layers.cache.health.GUARD": "layers.cache.health.WATCHDOG",
+    "layers.cache.node.cache_guard.Guard": "layers.cache.node.cache_guard.Watchdog",
     "layers.ceph.health.pool_ready": "_adapters.pool_ready",
     "layers.database.active_passive.health.in_force": "layers.database.active_passive.health.effective",
     "layers.database.active_passive.health.seats": "layers.database.active_passive.health.singletons",
+    "layers.database.artifacts.GUARD_UNIT": "layers.database.artifacts.WATCHDOG_UNIT",
+    "layers.database.artifacts.guard_unit": "layers.database.artifacts.watchdog_unit",
+    "layers.database.health.GUARD": "layers.database.health.WATCHDOG",
     "layers.database.node.galera_health.PROOFS": "layers.database.node.galera_health.SELF_TESTS",
     "layers.database.node.galera_start.NOBODY": "layers.database.node.galera_start.ZERO_UUID",
+    "layers.database.node.galera_start.guard": "layers.database.node.galera_start.watchdog",
+    "layers.database.procedures.START_GUARD": "layers.database.procedures.START_WATCHDOG",
+    "layers.host.interfaces.wanted": "layers.host.interfaces.desired",
+    "layers.images.artifacts.GUARD": "layers.images.artifacts.WATCHDOG",
+    "layers.images.artifacts.GUARD_FILES": "layers.images.artifacts.WATCHDOG_FILES",
+    "layers.images.artifacts.GUARD_UNIT": "layers.images.artifacts.WATCHDOG_UNIT",
+    "layers.images.artifacts.guard_unit": "layers.images.artifacts.watchdog_unit",
+    "layers.images.health.GUARD": "layers.images.health.WATCHDOG",
+    "layers.loadbalancer.health.runs_with_wanted": "layers.loadbalancer.health.runs_with_desired",
     "layers.loadbalancer.health.seats": "layers.loadbalancer.health.singletons",
     "layers.loadbalancer.keepalived_config.WITNESS_NOTES":
         "layers.loadbalancer.keepalived_config.QUORUM_NOTES",
@@ -422,11 +460,20 @@ NAMES = {
     "layers.loadbalancer.node.vip_witness.Witness": "layers.loadbalancer.node.vip_witness.QuorumDaemon",
     "layers.membership.answers.Proofs": "layers.membership.answers.SelfTests",
     "layers.membership.answers.parse_proofs": "layers.membership.answers.parse_self_tests",
+    "layers.membership.health.AsWanted": "layers.membership.health.AsDesired",
     "layers.membership.health.proofs": "layers.membership.health.self_tests",
     "layers.membership.health.seats": "layers.membership.health.singletons",
     "layers.membership.health.well": "layers.membership.health.healthy",
+    "layers.membership.nodelist.wanted_nodelist": "layers.membership.nodelist.desired_nodelist",
+    "layers.membership.procedures.wanted": "layers.membership.procedures.desired",
     "layers.messaging.active_passive.health.in_force": "layers.messaging.active_passive.health.effective",
     "layers.messaging.active_passive.health.seats": "layers.messaging.active_passive.health.singletons",
+    "layers.messaging.artifacts.GUARD": "layers.messaging.artifacts.WATCHDOG",
+    "layers.messaging.artifacts.GUARD_FILES": "layers.messaging.artifacts.WATCHDOG_FILES",
+    "layers.messaging.artifacts.GUARD_QUESTION": "layers.messaging.artifacts.WATCHDOG_QUESTION",
+    "layers.messaging.artifacts.GUARD_UNIT": "layers.messaging.artifacts.WATCHDOG_UNIT",
+    "layers.messaging.artifacts.GUARD_UNIT_FILE": "layers.messaging.artifacts.WATCHDOG_UNIT_FILE",
+    "layers.messaging.health.GUARD": "layers.messaging.health.WATCHDOG",
     "layers.messaging.health.everybody": "layers.messaging.health.all_brokers",
     "layers.messaging.health.well": "layers.messaging.health.healthy",
     "layers.messaging.node.broker_guard.APART_S": "layers.messaging.node.broker_guard.PARTITIONED_S",
@@ -446,6 +493,7 @@ NAMES = {
     "nodes.hosts.doors": "nodes.hosts.transports",
     "nodes.transport.CommandDoor": "nodes.transport.CommandTransport",
     # ocf
+    "ocf.identity.wanted": "ocf.identity.desired",
     "ocf.web.Answer": "ocf.web.HttpReply",
     # report
     "api.connection.doors_of": "api.connection.transports_of",
@@ -453,9 +501,14 @@ NAMES = {
     "report.drill.formatting.PROMISE": "report.drill.formatting.TARGET_VERDICT",
     "report.drill.formatting.served_and_whole": "report.drill.formatting.served_and_healthy",
     "api.drill_environment.place_of": "api.drill_environment.environment_of",
+    "report.drill.reevaluation.JudgedAgain": "report.drill.reevaluation.Reevaluation",
+    "report.drill.reevaluation.show_judged_again": "report.drill.reevaluation.show_reevaluation",
     "report.drill.role_history.Seat": "report.drill.role_history.Singleton",
     "report.drill.role_history.seats": "report.drill.role_history.singletons",
 }
+
+# A method of a Protocol: its old name, which callers' own classes have.
+PROTOCOL_METHODS = {"evaluate": "judge"}
 
 # Current module: {"Class.old_attribute" or "function(old_keyword=)": new name}. A method that is gone
 # names its function in _adapters.py. So does "function()", whose calls all pass through that function.
@@ -466,6 +519,16 @@ MEMBERS: dict[str, dict[str, str]] = {
     "api.operations.backup.streams": {
         "Streams.__init__(doors=)": "transports",
         "Streams.doors": "transports",
+    },
+    "api.tls_stages": {
+        "route(wanted=)": "desired",
+    },
+    "artifacts.systemd_state": {
+        "Unit.__init__(wanted=)": "desired",
+        "Unit.wanted": "desired",
+    },
+    "audit.inactive": {
+        "Program.runs(wanted=)": "desired",
     },
     "audit.spof.analysis": {
         "WeakPoints.__init__(plant=)": "model",
@@ -490,18 +553,51 @@ MEMBERS: dict[str, dict[str, str]] = {
         "Members.__init__(well=)": "healthy",
         "Members.well": "healthy",
     },
+    "blueprint.drained": {
+        "DoneOrStopped.judge": "evaluate",
+        "InService.judge": "evaluate",
+        "UnlessDrained.judge": "evaluate",
+    },
+    "blueprint.predicate": {
+        "Agree.judge": "evaluate",
+        "All.judge": "evaluate",
+        "Answers.judge": "evaluate",
+        "Either.judge": "evaluate",
+        "Fact.__init__(wanted=)": "desired",
+        "Fact.judge": "evaluate",
+        "Fact.wanted": "desired",
+        "FirstKnown.judge": "evaluate",
+        "Not.judge": "evaluate",
+        "OnAny.judge": "evaluate",
+        "OnAtLeast.judge": "evaluate",
+        "OnEvery.judge": "evaluate",
+        "OnExactly.judge": "evaluate",
+        "OnOthers.judge": "evaluate",
+        "Predicate.judge": "evaluate",
+        "Surely.judge": "evaluate",
+    },
+    "blueprint.resources": {
+        "Runs.judge": "evaluate",
+    },
     "blueprint.steps": {
         "Service.__init__(in_force=)": "effective",
         "Service.in_force": "effective",
     },
+    "cli.check": {
+        "show_version(wanted=)": "desired",
+    },
     "drills.analysis.evaluate": {
-        "judge(foreseen=)": "predicted",
+        "evaluate(foreseen=)": "predicted",
     },
     "drills.analysis.evidence": {
         "Evidence.__init__(processors=)": "cpu_load",
         "Evidence.__init__(whole_again=)": "healthy_again",
         "Evidence.processors": "cpu_load",
         "Evidence.whole_again": "healthy_again",
+    },
+    "drills.analysis.expectation": {
+        "Expectation.__init__(judge=)": "evaluate",
+        "Expectation.judge": "evaluate",
     },
     "drills.analysis.observed": {
         "Observed.__init__(processors=)": "cpu_load",
@@ -525,6 +621,19 @@ MEMBERS: dict[str, dict[str, str]] = {
         "Takeover.__init__(heir=)": "successor",
         "Takeover.heir": "successor",
     },
+    "drills.clients.fixture": {
+        "Fixture.prepare(wanted=)": "desired",
+    },
+    "drills.clients.outcomes": {
+        "of_http_status(wanted=)": "desired",
+    },
+    "drills.clients.workloads.http": {
+        "ask(wanted=)": "desired",
+    },
+    "drills.clients.workloads.stored_data": {
+        "final_state(wanted=)": "desired",
+        "read_at_once(wanted=)": "desired",
+    },
     "drills.faults.effects": {
         "of_text(deed=)": "injection",
     },
@@ -544,11 +653,15 @@ MEMBERS: dict[str, dict[str, str]] = {
         "Environment.__init__(doors=)": "transports",
         "Environment.doors": "transports",
     },
+    "drills.observe.node_rpc": {
+        "connect(wanted=)": "desired",
+    },
     "drills.observe.rpc": {
         "RpcWorkload.__init__(door=)": "transport",
     },
     "drills.observe.sampling": {
         "Sampling.follow(door=)": "transport",
+        "Sampling.follow(wanted=)": "desired",
         "sampling(doors=)": "transports",
     },
     "drills.run.actions": {
@@ -588,6 +701,9 @@ MEMBERS: dict[str, dict[str, str]] = {
     "drills.run.runner": {
         "run(place=)": "env",
     },
+    "drills.run.series": {
+        "Series.judged_again": "reevaluation",
+    },
     "drills.run.series_runner": {
         "become_healthy(place=)": "env",
         "run_series(place=)": "env",
@@ -616,6 +732,10 @@ MEMBERS: dict[str, dict[str, str]] = {
         "Blueprint.proofs": "self_tests",
         "Blueprint.seats": "singletons",
     },
+    "engine.plan": {
+        "Action.__init__(guard=)": "precondition",
+        "Action.guard": "precondition",
+    },
     "engine.status": {
         "MembersStatus.__init__(unwell=)": "unhealthy",
         "MembersStatus.__init__(well=)": "healthy",
@@ -625,6 +745,28 @@ MEMBERS: dict[str, dict[str, str]] = {
         "Status.__init__(seats=)": "singletons",
         "Status.proofs": "self_tests",
         "Status.seats": "singletons",
+    },
+    "engine.steps.decide": {
+        "cannot_reach(judgement=)": "evaluation",
+    },
+    "engine.steps.desired_state": {
+        "FilesAsDesired.__init__(wanted=)": "desired",
+        "FilesAsDesired.judge": "evaluate",
+        "FilesAsDesired.wanted": "desired",
+        "PackagesInstalled.judge": "evaluate",
+        "PathState.wanted": "desired",
+        "StartedWith.judge": "evaluate",
+        "UnitIn.judge": "evaluate",
+        "UnitUp.judge": "evaluate",
+        "When.judge": "evaluate",
+    },
+    "engine.verify": {
+        "Checked.__init__(judgement=)": "evaluation",
+        "Checked.judgement": "evaluation",
+        "not_true(judgement=)": "evaluation",
+    },
+    "engine.wait": {
+        "wait_until(look=)": "poll",
     },
     "inventory.deployment": {
         "Deployment.skip": "_adapters.skip",
@@ -637,11 +779,42 @@ MEMBERS: dict[str, dict[str, str]] = {
         "Variables.expand(value=)": "written",
         "Variables.unused": "_adapters.unused",
     },
+    "lab.bmc.behaviour": {
+        "read_behaviours(places=)": "paths",
+        "write_behaviours(places=)": "paths",
+    },
+    "lab.bmc.control": {
+        "Bmc.places": "paths",
+        "note_action(places=)": "paths",
+        "stop(places=)": "paths",
+        "write_process(places=)": "paths",
+    },
+    "lab.bmc.server": {
+        "BmcService.__init__(places=)": "paths",
+    },
+    "lab.changes": {
+        "check_sufficient(wanted=)": "desired",
+    },
+    "lab.client": {
+        "client_argv(places=)": "paths",
+        "write_client_hosts(places=)": "paths",
+    },
     "lab.drivers.nspawn": {
         "NspawnMachine.__init__(cables=)": "lab_links",
+        "NspawnMachine.__init__(places=)": "paths",
+    },
+    "lab.drivers.own_kernel": {
+        "transport_argv(places=)": "paths",
     },
     "lab.drivers.process_machine": {
         "ProcessMachine.__init__(cables=)": "lab_links",
+        "ProcessMachine.__init__(places=)": "paths",
+    },
+    "lab.drivers.shared_disk": {
+        "attach(places=)": "paths",
+        "attached(places=)": "paths",
+        "detach(places=)": "paths",
+        "lose_what_is_not_written(places=)": "paths",
     },
     "lab.drivers.state": {
         "MachineState.__init__(door=)": "transport",
@@ -651,43 +824,147 @@ MEMBERS: dict[str, dict[str, str]] = {
         "Start.__init__(processor=)": "cpu",
         "Start.processor": "cpu",
         "UmlMachine.__init__(cables=)": "lab_links",
+        "UmlMachine.__init__(places=)": "paths",
         "start_of(processor=)": "cpu",
+    },
+    "lab.drivers.uml_disk": {
+        "disks_of(places=)": "paths",
+        "prepare(places=)": "paths",
+    },
+    "lab.guest.image": {
+        "ensure_guest_image(places=)": "paths",
+    },
+    "lab.hardware_faults": {
+        "HardwareFaults.__init__(places=)": "paths",
+        "HardwareFaults.places": "paths",
+    },
+    "lab.image.rootfs": {
+        "mount(places=)": "paths",
+        "unmount(places=)": "paths",
+        "write(places=)": "paths",
     },
     "lab.keys": {
         "ssh_config(cluster=)": "addresses",
     },
+    "lab.lab": {
+        "Lab.__init__(places=)": "paths",
+    },
+    "lab.layout": {
+        "Layout.machine(places=)": "paths",
+    },
     "lab.network.bridges": {
         "LabLinks.cable": "link_name",
+    },
+    "lab.tempest.image": {
+        "ensure_tempest_image(places=)": "paths",
     },
     "layers.api.node.errands": {
         "Settings.__init__(errands=)": "checks",
         "Settings.errands": "checks",
         "handler(errands=)": "checks",
     },
+    "layers.api.node.identity_records": {
+        "Identity.ensure(look=)": "lookup",
+        "Identity.ensure(wanted=)": "desired",
+        "apply(wanted=)": "desired",
+        "apply_patiently(wanted=)": "desired",
+    },
     "layers.api.services.service": {
         "ApiService.__init__(errand=)": "synthetic_path",
         "ApiService.errand": "synthetic_path",
     },
     "layers.cache.node.cache_guard": {
-        "Guard.look": "poll",
+        "Watchdog.look": "poll",
+    },
+    "layers.ceph.existing_data": {
+        "NoOtherCluster.judge": "evaluate",
+    },
+    "layers.ceph.health": {
+        "HasUsers.judge": "evaluate",
+    },
+    "layers.database.foreign_data": {
+        "SameHistory.judge": "evaluate",
     },
     "layers.departure": {
         "Split.majority(well=)": "healthy",
         "Split.step(well=)": "healthy",
     },
+    "layers.host.health": {
+        "OneTime.judge": "evaluate",
+        "invariants(wanted=)": "desired",
+        "kernel_as(wanted=)": "desired",
+        "probes(wanted=)": "desired",
+    },
+    "layers.host.interfaces": {
+        "Connected.__init__(wanted=)": "desired",
+        "Connected.judge": "evaluate",
+        "Connected.wanted": "desired",
+    },
+    "layers.host.updates": {
+        "UpToDate.judge": "evaluate",
+    },
+    "layers.images.health": {
+        "options_as(wanted=)": "desired",
+    },
+    "layers.images.node.images_bricks": {
+        "add(wanted=)": "desired",
+    },
+    "layers.instances.health": {
+        "NoRecoveryDue.judge": "evaluate",
+        "Registered.judge": "evaluate",
+        "Watched.judge": "evaluate",
+    },
+    "layers.loadbalancer.health": {
+        "Balanced.judge": "evaluate",
+        "RoutedByHolder.judge": "evaluate",
+        "RunsWith.__init__(wanted=)": "desired",
+        "RunsWith.judge": "evaluate",
+        "RunsWith.wanted": "desired",
+        "SeesAllUp.judge": "evaluate",
+    },
     "layers.loadbalancer.node.handover": {
         "Settings.__init__()": "_adapters.handover_settings",
         "when_quiet()": "_adapters.when_quiet",
+    },
+    "layers.loadbalancer.procedures": {
+        "InPlace.__init__(wanted=)": "desired",
+        "InPlace.judge": "evaluate",
+        "InPlace.wanted": "desired",
     },
     "layers.membership.arbitrator": {
         "services(members_well=)": "members_healthy",
     },
     "layers.membership.health": {
+        "AsDesired.judge": "evaluate",
+        "Controls.judge": "evaluate",
+        "Manages.judge": "evaluate",
         "Online.__init__(nobody_lost=)": "none_lost",
+        "Online.judge": "evaluate",
         "Online.nobody_lost": "none_lost",
+        "Proven.judge": "evaluate",
+        "Voting.judge": "evaluate",
+        "probes(wanted=)": "desired",
+    },
+    "layers.membership.maintenance": {
+        "RunsNothing.judge": "evaluate",
+    },
+    "layers.membership.node.cib_load": {
+        "compare(wanted=)": "desired",
+        "load(wanted=)": "desired",
+    },
+    "layers.membership.nodelist": {
+        "OnlyMembersDiffer.__init__(wanted=)": "desired",
+        "OnlyMembersDiffer.judge": "evaluate",
+        "OnlyMembersDiffer.wanted": "desired",
     },
     "layers.messaging.active_passive.health": {
         "probes(nodes=)": "site",
+    },
+    "layers.messaging.departure": {
+        "QueuesSurvive.judge": "evaluate",
+    },
+    "layers.messaging.health": {
+        "Complete.judge": "evaluate",
     },
     "layers.messaging.node.broker_guard": {
         "Answer.__init__(agreeing=)": "syncing",
@@ -717,8 +994,37 @@ MEMBERS: dict[str, dict[str, str]] = {
         "Watch.wrong": "restart_reason",
         "restart(in_good_order=)": "gracefully",
     },
+    "layers.messaging.node.rabbitmq_code": {
+        "make(wanted=)": "desired",
+    },
+    "layers.remote_nodes": {
+        "OfCompute.__init__(wanted=)": "desired",
+        "OfCompute.judge": "evaluate",
+        "OfCompute.wanted": "desired",
+    },
+    "layers.san.health": {
+        "fact(wanted=)": "desired",
+    },
+    "layers.san.identity": {
+        "OwnFileSystem.judge": "evaluate",
+    },
+    "layers.service_registry": {
+        "Registered.judge": "evaluate",
+    },
+    "layers.storage.existing_data": {
+        "NothingOverwritten.judge": "evaluate",
+    },
+    "layers.storage.health": {
+        "fact(wanted=)": "desired",
+    },
     "layers.storage.node.drbd_device": {
         "once_connected(look=)": "poll",
+    },
+    "layers.storage.split": {
+        "OneHistory.judge": "evaluate",
+    },
+    "layers.swift.health": {
+        "HasNewestRings.judge": "evaluate",
     },
     "nodes.pipe": {
         "PipeNode.__init__(door=)": "transport",
@@ -739,6 +1045,9 @@ MEMBERS: dict[str, dict[str, str]] = {
     },
     "ocf.api": {
         "ApiAgent.errand": "synthetic_path",
+    },
+    "ocf.service": {
+        "ServiceAgent.well": "check_health",
     },
     "report.availability.failovers": {
         "failovers_a_year(plant=)": "model",

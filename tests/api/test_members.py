@@ -22,7 +22,7 @@ from fournines.blueprint.requests import Failed, MakeDirectory, Reply, Request, 
 from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Gate, On, Service, Step
 from fournines.blueprint.unit_active import active
-from fournines.lab.paths import Places
+from fournines.lab.paths import Paths
 from fournines.layers.departure import Departure
 from fournines.layers.layer import Layer, Site
 from fournines.layers.lifecycle import Forget
@@ -55,7 +55,7 @@ def ring(site: Site) -> Contribution:
 def forget(site: Site, departure: Departure) -> Work:
     members = departure.split(departure.before.controllers)
     steps = (members.step(f"ring: forget {at}", "", lambda _, at=at: (Run(("ring", "forget", at)),),
-                          done=Not(Fact("ring.members", test=predicate.Test.HAS, wanted=at)), healthy=RUNS)
+                          done=Not(Fact("ring.members", test=predicate.Test.HAS, desired=at)), healthy=RUNS)
              for at in (str(node.management) for node in members.leaving))
     return Work(tuple(steps), requires=(members.majority("the ring", RUNS),))
 
@@ -119,7 +119,7 @@ def machines(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys) -> Machine
     monkeypatch.setattr("fournines.api.operations.shutdown.LAYERS", layers)
     monkeypatch.setattr("fournines.layers.LAYERS", layers)
     monkeypatch.setattr("fournines.layers.SPECS", {"ring": FrontSpec})
-    monkeypatch.setattr("fournines.api.context.Places", lambda: Places(labs=tmp_path / "labs"))
+    monkeypatch.setattr("fournines.api.context.Places", lambda: Paths(labs=tmp_path / "labs"))
     monkeypatch.setenv("HOME", str(tmp_path / "home"))
     monkeypatch.delenv("FOURNINES_IDENTITY", raising=False)
     monkeypatch.chdir(tmp_path)

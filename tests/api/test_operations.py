@@ -23,7 +23,7 @@ from fournines.engine.lock import only_one
 from fournines.errors import PlanStale, Refused
 from store_cluster import STORE_UNIT, World
 
-READY, STOPPED = Fact("store.state", wanted="ready"), Not(Answers("store.state"))
+READY, STOPPED = Fact("store.state", desired="ready"), Not(Answers("store.state"))
 STOP = Unit("stop", STORE_UNIT)
 
 

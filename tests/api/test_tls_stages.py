@@ -24,18 +24,18 @@ def settings(digits: str) -> Tls:
     return Tls(*(Stage(int(digit)) for digit in digits))
 
 
-@pytest.mark.parametrize(("begun", "wanted", "expected"), [
+@pytest.mark.parametrize(("begun", "desired", "expected"), [
     ("00", "33", "11 22 33"), ("11", "33", "11 22 33"), ("22", "33", "22 33"), ("33", "33", "33"),
     ("00", "22", "11 22"), ("33", "22", "22"), ("00", "30", "10 20 30"), ("30", "33", "31 32 33"),
     ("20", "33", "20 31 32 33"), ("00", "00", "00")])
-def test_no_stage_is_skipped_and_a_begun_one_is_finished(begun: str, wanted: str, expected: str) -> None:
-    assert tls_stages.route(settings(begun), settings(wanted)) == [*map(settings, expected.split())]
+def test_no_stage_is_skipped_and_a_begun_one_is_finished(begun: str, desired: str, expected: str) -> None:
+    assert tls_stages.route(settings(begun), settings(desired)) == [*map(settings, expected.split())]
 
 
-@pytest.mark.parametrize(("begun", "wanted"), [("33", "00"), ("10", "00"), ("33", "30")])
-def test_turning_tls_off_is_refused(begun: str, wanted: str) -> None:
+@pytest.mark.parametrize(("begun", "desired"), [("33", "00"), ("10", "00"), ("33", "30")])
+def test_turning_tls_off_is_refused(begun: str, desired: str) -> None:
     with pytest.raises(Refused):
-        tls_stages.route(settings(begun), settings(wanted))
+        tls_stages.route(settings(begun), settings(desired))
 
 
 @pytest.fixture

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 
 from fournines.audit.cloud import Cloud
-from fournines.audit.evaluate import judge
+from fournines.audit.evaluate import evaluate
 from fournines.audit.formats import read
 from fournines.audit.inactive import awake
 from fournines.audit.rule import RULES
@@ -97,5 +97,5 @@ def marked(texts: Mapping[str, str]) -> set[tuple[str, int]]:
 def fired(rule: str, texts: Mapping[str, str], mode: int | None = None) -> set[tuple[str, int]]:
     """(name of the file, line) of everything that the rule finds."""
     names = {shown(name): name for name in texts}
-    found = judge(cloud(texts, mode), [RULES[rule]]).open
+    found = evaluate(cloud(texts, mode), [RULES[rule]]).open
     return {(names[verdict.place.file], verdict.place.line) for verdict in found}

@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from fournines.audit.evaluate import judge
+from fournines.audit.evaluate import evaluate
 
 from .faults import FAULTS
 from .planting import PATHS, cloud, shown, unmarked
@@ -27,7 +27,7 @@ names = st.builds(lambda node, kind: f"{node}{kind}", st.sampled_from(("", "ctl2
 @given(st.dictionaries(names, texts, max_size=5))
 def test_arbitrary_files_are_evaluated(files: Mapping[str, str]) -> None:
     lengths = {shown(name): text.count("\n") + 1 for name, text in files.items()}
-    for verdict in judge(cloud(files)).verdicts:
+    for verdict in evaluate(cloud(files)).verdicts:
         assert verdict.place.line <= lengths[verdict.place.file]
 
 
@@ -40,12 +40,12 @@ def test_a_mutated_fault_is_evaluated(data: st.DataObject) -> None:
     words = planted[name].split(" ")
     position = data.draw(st.integers(0, len(words) - 1))
     words[position] = data.draw(st.one_of(st.just(""), st.sampled_from(PIECES), st.text(max_size=5)))
-    judge(cloud({**planted, name: " ".join(words)}))
+    evaluate(cloud({**planted, name: " ".join(words)}))
 
 
 def calls(kind: str, text: str) -> int:
     with cProfile.Profile() as profile:
-        judge(cloud({kind: text}))
+        evaluate(cloud({kind: text}))
     return sum(entry.callcount for entry in profile.getstats())
 
 

@@ -11,7 +11,7 @@ import pytest
 
 from fournines.audit import archives
 from fournines.audit.collect import collect
-from fournines.audit.evaluate import judge
+from fournines.audit.evaluate import evaluate
 from fournines.audit.formats import PATTERN
 
 CFG = "listen a\n server a 10.0.0.1:80 check\n server b 10.0.0.2:80\n"
@@ -44,7 +44,7 @@ def test_the_etc_of_each_node_is_found_in_an_archive(tmp_path: Path) -> None:
         ("ctl1", "/etc/haproxy/haproxy.cfg"), ("ctl2", "/etc/haproxy/haproxy.cfg"),
         ("ctl2", "/root/setup.sh"),
         ("ctl2", "/var/lib/pacemaker/cib/cib.xml")]
-    places = {str(verdict.place) for verdict in judge(collect([path])).verdicts
+    places = {str(verdict.place) for verdict in evaluate(collect([path])).verdicts
               if verdict.rule.id == "HAP001"}
     assert places == {f"{path}:{node}/etc/haproxy/haproxy.cfg:3" for node in ("ctl1", "ctl2")}
 

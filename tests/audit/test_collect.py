@@ -10,7 +10,7 @@ import pytest
 from fournines.audit import collect as collecting
 from fournines.audit.cloud import Cloud
 from fournines.audit.collect import collect
-from fournines.audit.evaluate import judge
+from fournines.audit.evaluate import evaluate
 from fournines.audit.formats import read
 
 CFG = "listen a\n server a 10.0.0.1:80 check\n server b 10.0.0.2:80\n"
@@ -91,14 +91,14 @@ def test_an_unreadable_file_is_a_finding(tmp_path: Path, monkeypatch: pytest.Mon
         raise PermissionError(13, "Permission denied", str(path))
 
     monkeypatch.setattr(collecting, "_content", refused)
-    (verdict,) = judge(collect([tmp_path])).verdicts
+    (verdict,) = evaluate(collect([tmp_path])).verdicts
     assert (verdict.rule.id, verdict.what) == ("AUD001", "could not be read: Permission denied")
 
 
 def test_text_in_any_encoding_is_read(tmp_path: Path) -> None:
     path = tmp_path / "haproxy.cfg"
     path.write_bytes(b"\xef\xbb\xbfglobal\n # \xff\xfe\n maxconn 1\n")
-    assert not judge(collect([path])).verdicts[1:]
+    assert not evaluate(collect([path])).verdicts[1:]
 
 
 def test_a_file_in_another_format_is_not_reported_line_by_line() -> None:
@@ -112,7 +112,7 @@ def accepted(text: str) -> list[tuple[str, int, str]]:
     file = read("a", "/etc/haproxy/haproxy.cfg", "haproxy.cfg", text.encode())
     assert file is not None
     return [(verdict.rule.id, verdict.place.line, verdict.accepted)
-            for verdict in judge(Cloud((file,))).verdicts if verdict.rule.id in ("HAP001", "AUD003")]
+            for verdict in evaluate(Cloud((file,))).verdicts if verdict.rule.id in ("HAP001", "AUD003")]
 
 
 @pytest.mark.parametrize(("text", "expected"), [
@@ -134,6 +134,6 @@ def test_a_comment_anywhere_accepts_a_finding_about_the_whole_file() -> None:
     file = read("a", "/etc/corosync/corosync.conf", "c", b"totem {\n}\n# fournines: ignore COR016 because a "
                                                          b"test\n")
     assert file is not None
-    reasons = {verdict.rule.id: verdict.accepted for verdict in judge(Cloud((file,))).verdicts}
+    reasons = {verdict.rule.id: verdict.accepted for verdict in evaluate(Cloud((file,))).verdicts}
     assert reasons["COR016"] == "a test"
     assert reasons["COR001"] == ""

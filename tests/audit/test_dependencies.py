@@ -7,7 +7,7 @@ import pytest
 from fournines.audit.dependencies.machines import endpoints_in
 from fournines.audit.dependencies.rows import Wait
 from fournines.audit.dependencies.table import TABLE
-from fournines.audit.evaluate import judge
+from fournines.audit.evaluate import evaluate
 from fournines.audit.rule import RULES
 from fournines.distros.options import GONE, listed_services, login, options_of
 from fournines.findings import Severity
@@ -21,7 +21,7 @@ KEYS = [key for row in TABLE for key in (row.key, *(key for key, _ in row.when),
 
 
 def severities(rule, texts):
-    return [verdict.severity for verdict in judge(cloud(texts), [RULES[rule]]).open]
+    return [verdict.severity for verdict in evaluate(cloud(texts), [RULES[rule]]).open]
 
 
 def test_every_row_has_a_rule_and_every_deployed_service_a_row():
@@ -85,6 +85,6 @@ def test_a_compute_does_not_wait_for_itself():
 
 
 def test_differing_secrets_are_not_quoted():
-    found = judge(cloud({"horizon": "SECRET_KEY = 'k3yOne'\n", "ctl2 horizon": "SECRET_KEY = 'k3yTwo'\n"}))
+    found = evaluate(cloud({"horizon": "SECRET_KEY = 'k3yOne'\n", "ctl2 horizon": "SECRET_KEY = 'k3yTwo'\n"}))
     assert found.open
     assert "k3y" not in str(found.as_data())

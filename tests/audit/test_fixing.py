@@ -17,7 +17,7 @@ from hypothesis import strategies as st
 from fournines import cli
 from fournines.audit.change import Append, Below, Draft, Remove, Swap, new_value, without_word
 from fournines.audit.collect import collect
-from fournines.audit.evaluate import Audit, judge
+from fournines.audit.evaluate import Audit, evaluate
 from fournines.audit.fixing import Fixes, fixes
 from fournines.report.audit.fix_view import fixes_text
 
@@ -35,7 +35,7 @@ FIXED = frozenset((
 
 def corrected(texts: Mapping[str, str]) -> Fixes:
     files = cloud(texts)
-    return fixes(files, judge(files))
+    return fixes(files, evaluate(files))
 
 
 def on_disc(texts: Mapping[str, str], below: Path) -> None:
@@ -55,12 +55,12 @@ def patched(texts: Mapping[str, str], below: Path) -> None:
     on_disc(texts, below)
     with chdir(below):
         found = collect([Path()])
-        before = judge(found)
+        before = evaluate(found)
         said = fixes(found, before)
         if said.files:
             subprocess.run(["patch", "-p0", "--batch", "--fuzz=0"], input=fixes_text(said).encode(),
                            check=True, capture_output=True)
-        after = kinds(judge(collect([Path()])))
+        after = kinds(evaluate(collect([Path()])))
     ended = Counter((verdict.rule.id, verdict.severity, verdict.place.file)
                     for each in said.files for verdict in each.ends)
     assert not after - (kinds(before) - ended)

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from fournines.audit.collect import collect
-from fournines.audit.evaluate import judge
+from fournines.audit.evaluate import evaluate
 from fournines.audit.rules import corosync
 from fournines.findings import Severity
 from fournines.report.audit.findings_view import summary
@@ -49,7 +49,7 @@ def read(request, tmp_path):
 
 
 def found(cloud, rule):
-    return [verdict for verdict in judge(cloud).open if verdict.rule.id == rule]
+    return [verdict for verdict in evaluate(cloud).open if verdict.rule.id == rule]
 
 
 @pytest.mark.parametrize(("files", "nodes", "kinds"), [
@@ -60,7 +60,7 @@ def test_default_deployments_have_no_error(read, files, nodes, kinds):
     cloud = read(files)
     assert len(cloud.nodes) == nodes
     assert kinds <= {file.kind for file in cloud.files}
-    assert [str(each.finding) for each in judge(cloud).open if each.severity is Severity.ERROR] == []
+    assert [str(each.finding) for each in evaluate(cloud).open if each.severity is Severity.ERROR] == []
 
 
 @pytest.mark.parametrize("saved", [
@@ -120,13 +120,13 @@ def test_files_of_other_programs_are_not_errors(read):
                   "n1/etc/modprobe.d/drbd.conf": "options drbd minor_count=8\n",
                   "n1/etc/somewhere/corosync.conf": "weekly\n"})
     assert [file.path for file in cloud.files] == ["/etc/nova/nova.conf"]
-    assert (len(cloud.skipped), len(cloud.other_files), judge(cloud).verdicts) == (2, 2, ())
+    assert (len(cloud.skipped), len(cloud.other_files), evaluate(cloud).verdicts) == (2, 2, ())
 
 
 def test_a_template_is_reported_and_not_audited(read):
     cloud = read({"n1/etc/haproxy/haproxy.cfg": "global\n{% for a in b %}\n maxconn {{ a }}\n{% endfor %}\n"})
-    assert [verdict.fix for verdict in judge(cloud).open] == ["audit the rendered file"]
-    assert judge(cloud).fails(Severity.ERROR)
+    assert [verdict.fix for verdict in evaluate(cloud).open] == ["audit the rendered file"]
+    assert evaluate(cloud).fails(Severity.ERROR)
 
 
 def test_a_published_authkey_is_found_by_the_digest_of_its_bytes(read, monkeypatch):
@@ -218,6 +218,6 @@ def test_the_input_of_the_sample_generator_is_skipped(read):
 def test_skipped_files_that_look_like_configuration_are_named(read):
     others = {f"n1/etc/{name}": ""
               for name in ("passwd", "motd", "issue", "host.conf", "redis/sentinel.conf")}
-    named = summary(judge(read({"n1/etc/fstab": "", **others}))).splitlines()[2:-2]
+    named = summary(evaluate(read({"n1/etc/fstab": "", **others}))).splitlines()[2:-2]
     assert [line.rpartition("/etc/")[2] for line in named] == [
         "redis/sentinel.conf: not an audited format", "host.conf: not an audited format"]

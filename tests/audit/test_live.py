@@ -12,7 +12,7 @@ import pytest
 
 from fournines.api.connection import transports_of_hosts
 from fournines.audit import live
-from fournines.audit.evaluate import judge
+from fournines.audit.evaluate import evaluate
 from fournines.audit.live import collect_live, described
 from fournines.blueprint.requests import Failed, ReadTree, Reply, Request, Run
 from fournines.errors import FourninesError, Unreachable
@@ -48,7 +48,7 @@ async def test_the_files_of_a_node_are_evaluated_with_their_permissions(node: Pi
     assert [(file.node, file.path.removeprefix(str(etc)), file.mode) for file in cloud.files] == [
         ("ctl1", "/haproxy/haproxy.cfg", (etc / "haproxy" / "haproxy.cfg").stat().st_mode & 0o7777),
         ("ctl1", "/nova/nova.conf", 0o604)]
-    assert f"ctl1:{etc}/haproxy/haproxy.cfg:3" in {str(verdict.place) for verdict in judge(cloud).verdicts}
+    assert f"ctl1:{etc}/haproxy/haproxy.cfg:3" in {str(verdict.place) for verdict in evaluate(cloud).verdicts}
 
 
 class Asked:
@@ -78,7 +78,7 @@ async def test_a_node_gets_one_batch_of_requests() -> None:
     cloud = await collect_live({"ctl2": asked})
     assert [request.describe() for request in asked.requests] == list(described())
     assert [type(request) for request in asked.requests] == [ReadTree, *[Run] * 5]
-    (verdict,) = judge(cloud).verdicts
+    (verdict,) = evaluate(cloud).verdicts
     assert (verdict.rule.id, str(verdict.place)) == ("AUD001", "ctl2:/etc/nova/nova.conf")
 
 
@@ -109,7 +109,7 @@ async def test_command_output_is_evaluated() -> None:
     silent = {"rc": 0, "stdout": "", "stderr": ""}
     asked = Asked([{"files": {}, "unread": {}}, NO_PROGRAM, silent, {"rc": 0, "stdout": told, "stderr": ""},
                    NO_PROGRAM, NO_PROGRAM])
-    (verdict,) = judge(await collect_live({"ctl2": asked})).verdicts
+    (verdict,) = evaluate(await collect_live({"ctl2": asked})).verdicts
     assert (verdict.rule.id, str(verdict.place)) == ("DRB010", "ctl2:drbdsetup-status.json")
 
 
@@ -120,7 +120,8 @@ async def test_an_optional_command_is_not_reported() -> None:
     asked = Asked([{"files": {"/etc/drbd.d/r.res": conf}, "unread": {}}, NO_PROGRAM, proc, *[NO_PROGRAM] * 3])
     cloud = await collect_live({"ctl2": asked})
     assert cloud.unread == ()
-    assert ("DRB010", "ctl2:proc/drbd") in {(each.rule.id, str(each.place)) for each in judge(cloud).verdicts}
+    assert ("DRB010", "ctl2:proc/drbd") in {(each.rule.id, str(each.place))
+                                            for each in evaluate(cloud).verdicts}
 
 
 async def test_a_unit_that_starts_at_boot_is_known_by_its_link_which_need_not_lead_anywhere() -> None:
@@ -136,7 +137,7 @@ async def test_defaults_of_an_inactive_package_are_not_evaluated() -> None:
     asked = Asked([{"files": {"/etc/corosync/corosync.conf": conf}, "unread": {}}, *[NO_PROGRAM] * 4, units])
     cloud = await collect_live({"ctl2": asked})
     assert cloud.unread == ()   # and a missing crm_mon is not reported
-    (verdict,) = judge(cloud).verdicts
+    (verdict,) = evaluate(cloud).verdicts
     assert (verdict.rule.id, str(verdict.place)) == ("AUD005", "ctl2:/etc/corosync/corosync.conf")
 
 

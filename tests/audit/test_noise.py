@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from fournines.audit.collect import collect
-from fournines.audit.evaluate import judge
+from fournines.audit.evaluate import evaluate
 from fournines.audit.rule import RULES
 from fournines.findings import Severity
 
@@ -18,7 +18,7 @@ SQL = ("listen shop\n bind :3306\n timeout client 1m\n timeout server 1m\n serve
 
 
 def groups(texts, *rules):
-    return judge(cloud(texts), [RULES[rule] for rule in rules]).groups
+    return evaluate(cloud(texts), [RULES[rule] for rule in rules]).groups
 
 
 def severities(texts, *rules):
@@ -75,7 +75,7 @@ def test_a_commands_file_holds_no_connections(tmp_path):
     pool = "[database]\nconnection = mysql://a@10.0.0.9/a\n"
     tree(tmp_path, {"etc/mysql/my.cnf": "[mysqld]\nmax_connections = 60\n", "etc/nova/nova.conf": pool,
                     "etc/nova/nova-manage.conf": pool})
-    assert not judge(collect([tmp_path]), [RULES["GAL013"]]).open
+    assert not evaluate(collect([tmp_path]), [RULES["GAL013"]]).open
 
 
 @pytest.mark.parametrize("pack", [False, True])
@@ -83,7 +83,7 @@ def test_a_commands_file_holds_no_connections(tmp_path):
 def test_loose_files_share_a_host_only_in_a_folder_per_node(tmp_path, pack, folders, severity):
     files = {"haproxy.cfg": f"global\n daemon\n{SQL}", "my.cnf": "[mysqld]\nbind-address = ::\n"}
     folder = tree(tmp_path / "input", {each + name: text for each in folders for name, text in files.items()})
-    found = judge(collect([packed(folder) if pack else folder]), [RULES["OSL007"]]).open
+    found = evaluate(collect([packed(folder) if pack else folder]), [RULES["OSL007"]]).open
     assert {verdict.severity for verdict in found} == {severity}
 
 

@@ -12,7 +12,7 @@ import pytest
 
 from fournines.artifacts.cib_reading import seconds_of
 from fournines.audit.collect import collect
-from fournines.audit.evaluate import judge
+from fournines.audit.evaluate import evaluate
 from fournines.audit.rule import RULES
 from fournines.audit.systems.pacemaker import clusters
 from fournines.audit.systems.resources import seconds
@@ -106,17 +106,17 @@ def test_iso_8601_durations(text, expected):
 
 
 def test_a_primitive_in_a_bundle_is_audited():
-    found = judge(collect([FORMS / "cib.xml"]), [RULES["PCM005"]]).open
+    found = evaluate(collect([FORMS / "cib.xml"]), [RULES["PCM005"]]).open
     assert "mq has no monitor" in [verdict.what for verdict in found]
 
 
 def test_a_stopped_resource_is_a_note_with_the_command_that_starts_it():
-    (verdict,) = judge(collect([FORMS / "cib.xml"]), [RULES["PCM004"]]).open
+    (verdict,) = evaluate(collect([FORMS / "cib.xml"]), [RULES["PCM004"]]).open
     assert verdict.severity is Severity.INFO
     assert verdict.fix.endswith("crm resource start web")
 
 
 def test_unknown_agents_and_parameters_are_notes():
     text = "primitive a ocf:heartbeat:pgsqlms\nprimitive b IPaddr2 ip=10.0.0.1 added_next_year=1\n"
-    found = judge(cloud({"crm": text}), [RULES["PCM021"]]).open
+    found = evaluate(cloud({"crm": text}), [RULES["PCM021"]]).open
     assert [verdict.severity for verdict in found] == [Severity.INFO] * 2

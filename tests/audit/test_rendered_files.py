@@ -10,7 +10,7 @@ import pytest
 from fournines.api.context import Opened, open_cluster
 from fournines.audit.cloud import Cloud, Goal
 from fournines.audit.collect import collect
-from fournines.audit.evaluate import Audit, judge
+from fournines.audit.evaluate import Audit, evaluate
 from fournines.audit.formats import read
 from fournines.errors import ClusterFileError
 from fournines.findings import Severity
@@ -28,7 +28,7 @@ def said(audit: Audit) -> list[str]:
 
 @pytest.mark.parametrize("folder", RENDERED, ids=lambda path: path.name)
 def test_golden_files_pass_the_audit(folder: Path) -> None:
-    audit = judge(collect([folder]))
+    audit = evaluate(collect([folder]))
     assert audit.files > 2 * audit.nodes > 3
     assert said(audit) == []
 
@@ -57,4 +57,4 @@ def test_examples_pass_the_audit_with_any_target(example: Path, target_verdict: 
     files = [read(node, item.path, f"{node}{item.path}", item.content, item.mode)
              for node, items in rendered.items() for item in items]
     goal = Goal(opened.cluster.recovery.recover_within_s, "recover_within")
-    assert said(judge(Cloud(tuple(file for file in files if file is not None), goal=goal))) == []
+    assert said(evaluate(Cloud(tuple(file for file in files if file is not None), goal=goal))) == []

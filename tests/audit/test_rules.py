@@ -7,7 +7,7 @@ import re
 import pytest
 
 from fournines.audit.cloud import Cloud, Unread
-from fournines.audit.evaluate import judge
+from fournines.audit.evaluate import evaluate
 from fournines.audit.rule import RULES, Effect, rule
 from fournines.findings import Severity
 
@@ -36,9 +36,9 @@ def test_every_rule_has_a_planted_fault() -> None:
 
 def test_a_file_that_cannot_be_read_is_found() -> None:
     unread = Cloud(unread=(Unread("/etc/haproxy/haproxy.cfg", "Permission denied"),))
-    (verdict,) = judge(unread).verdicts
+    (verdict,) = evaluate(unread).verdicts
     assert (verdict.rule.id, str(verdict.place)) == ("AUD001", "/etc/haproxy/haproxy.cfg")
-    assert not judge(cloud({"haproxy": "global\n"}), [RULES["AUD001"]]).verdicts
+    assert not evaluate(cloud({"haproxy": "global\n"}), [RULES["AUD001"]]).verdicts
 
 
 def test_permissions_count_only_where_they_are_known() -> None:
@@ -51,7 +51,7 @@ def test_permissions_count_only_where_they_are_known() -> None:
 def test_a_service_monitor_does_not_replace_a_disk_check() -> None:
     """A service can answer from memory, so its monitor does not lower the severity."""
     severities = [verdict.severity for fault in FAULTS if fault.rule == "FSY001"
-                  for verdict in judge(cloud(unmarked(fault.broken)), [RULES["FSY001"]]).verdicts]
+                  for verdict in evaluate(cloud(unmarked(fault.broken)), [RULES["FSY001"]]).verdicts]
     assert severities == [Severity.WARNING] * 2
 
 
@@ -59,14 +59,14 @@ def test_no_check_is_advised_that_a_server_cannot_answer() -> None:
     """Horizon and noVNC have no /healthcheck: HAProxy would take every server out."""
     for port, has_it in ((443, False), (6080, False), (9292, True)):
         listener = f"listen images\n bind :{port}\n server a 10.0.0.1:{port} check\n"
-        (verdict,) = judge(cloud({"haproxy": listener}), [RULES["HAP002"]]).verdicts
+        (verdict,) = evaluate(cloud({"haproxy": listener}), [RULES["HAP002"]]).verdicts
         assert ("/healthcheck" in verdict.fix) is has_it
 
 
 def test_no_secret_is_ever_repeated() -> None:
     for fault in FAULTS:
         if fault.rule == "SEC002":
-            said = "".join(verdict.what for verdict in judge(cloud(unmarked(fault.broken))).verdicts)
+            said = "".join(verdict.what for verdict in evaluate(cloud(unmarked(fault.broken))).verdicts)
             assert not re.search(r"secrete|wspass|Password|1234", said)
 
 

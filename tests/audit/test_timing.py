@@ -15,7 +15,7 @@ from rich.console import Console
 from fournines import cli
 from fournines.api.context import Opened, open_cluster
 from fournines.audit.cloud import Cloud, Goal
-from fournines.audit.evaluate import judge
+from fournines.audit.evaluate import evaluate
 from fournines.audit.formats import read
 from fournines.audit.rule import RULES
 from fournines.audit.timing.analysis import recovery_times
@@ -80,12 +80,12 @@ def test_the_examples_meet_their_recovery_targets(example: Path) -> None:
     found = rendered(opened, opened.cluster.recovery.recover_within_s)
     assert recovery_times(found).chains
     assert not recovery_times(found).of(Standing.OVER)
-    assert not [verdict for verdict in judge(found).open if verdict.severity is not Severity.INFO]
+    assert not [verdict for verdict in evaluate(found).open if verdict.severity is not Severity.INFO]
 
 
 def test_a_missed_target_is_found_in_rendered_files() -> None:
     found = rendered(open_cluster(EXAMPLES / "three-controllers.yaml"), 2.0)
-    said = [verdict.what for verdict in judge(found, [RULES["TOP011"]]).verdicts]
+    said = [verdict.what for verdict in evaluate(found, [RULES["TOP011"]]).verdicts]
     late = "process hang: API request to glance, keystone through HAProxy: up to 3.5 s, and the target is 2 s"
     assert any(late in each for each in said)
 

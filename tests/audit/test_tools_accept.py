@@ -13,7 +13,7 @@ from fournines.artifacts import cib, corosync, drbd, haproxy, keepalived
 from fournines.artifacts.document import Complain
 from fournines.audit.cloud import Cloud, File
 from fournines.audit.collect import collect
-from fournines.audit.evaluate import judge
+from fournines.audit.evaluate import evaluate
 from fournines.audit.knowledge.keywords import HAPROXY_REMOVED, HAPROXY_REMOVED_GLOBAL
 from fournines.audit.rule import RULES
 from fournines.errors import Unparsable
@@ -33,7 +33,7 @@ def understood(path: Path, parse: Callable[[str, Complain], object]) -> list[Unp
     """The parser's problems with a file. The file is also audited, which must not fail."""
     problems: list[Unparsable] = []
     document = parse(path.read_text(encoding="utf-8", errors="replace"), problems.append)
-    judge(Cloud((File("a", str(path), str(path), document, tuple(problems)),)))
+    evaluate(Cloud((File("a", str(path), str(path), document, tuple(problems)),)))
     return problems
 
 
@@ -106,5 +106,5 @@ def test_haproxy_refuses_the_keywords_that_are_listed_as_removed(tool: str, tmp_
 def test_no_keyword_of_haproxys_examples_is_reported(tool: str) -> None:
     cloud = collect([path for path in HAPROXY if accepted(tool, "-c", "-f", str(path))])
     assert len(cloud.files) >= 5
-    assert [verdict.what for verdict in judge(cloud, [RULES["AUD002"]]).open
+    assert [verdict.what for verdict in evaluate(cloud, [RULES["AUD002"]]).open
             if verdict.severity is Severity.ERROR or "does not know" in verdict.what] == []

@@ -290,15 +290,15 @@ async def test_a_missed_restart_is_repeated(world: World) -> None:
     """A manual edit was reverted, but the connection broke before the restart."""
     await run(world)
     node, path = world.nodes["ctl2"], "/etc/store/store.conf"
-    wanted, by_hand = node.files[path].content, b"by hand\n"
+    desired, by_hand = node.files[path].content, b"by hand\n"
     node.files[path], world.loaded["ctl2"] = FakeFile(by_hand), by_hand
     lost: list[Reply] = [Failed("the connection was lost")]
     node.script(lambda request: isinstance(request, Unit) and request.act == "restart",
                 lambda request: lost.pop() if lost else world.run_unit("ctl2", request))
     assert (await run(world))[0].outcome == "failed"
-    assert (node.files[path].content, world.loaded["ctl2"]) == (wanted, by_hand)
+    assert (node.files[path].content, world.loaded["ctl2"]) == (desired, by_hand)
     assert (await run(world))[0].outcome == "done"
-    assert world.loaded["ctl2"] == wanted
+    assert world.loaded["ctl2"] == desired
 
 
 async def test_an_interrupt_finishes_running_requests_and_starts_no_more(world: World) -> None:
@@ -377,7 +377,7 @@ async def test_steps_that_are_alone_wait_for_each_other(world: World, alone: boo
         for node in world.nodes.values():
             node.script(Run((name,)), {"rc": 0, "stdout": "", "stderr": ""})
     steps = tuple(Step(name, On.FIRST, dict.fromkeys(NODES, (Run((name,)),)), why="for a test", alone=alone,
-                       until=Gate(Fact("store.account", wanted=False), 5.0)) for name in names)
+                       until=Gate(Fact("store.account", desired=False), 5.0)) for name in names)
     ended, events = await run(world, replace(blueprint, steps=steps, invariants=()))
     assert ended.outcome == "done"
     told = [(type(event), event.step) for event in events if isinstance(event, ActionBegan | ActionDone)]

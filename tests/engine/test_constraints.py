@@ -47,6 +47,6 @@ def test_a_broken_colocation_is_reported(promoted: str, fs: str, mysql: str, tol
     placed = (*(Placed("drbd", node, "Promoted" if node == promoted else "Unpromoted") for node in NODES),
               Placed("fs", fs, "Started"), Placed("mysql", mysql, "Started"))
     seen = Snapshot({node: {RESOURCES: Placements(True, "node1", NODES, (), placed)} for node in NODES}, {})
-    judgement = All(together(MYSQL, NODES)).judge(seen, "")
-    assert judgement.truth is (not told)
-    assert not told or judgement.because == told
+    evaluation = All(together(MYSQL, NODES)).evaluate(seen, "")
+    assert evaluation.truth is (not told)
+    assert not told or evaluation.because == told

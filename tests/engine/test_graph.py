@@ -37,9 +37,9 @@ def test_a_need_that_is_not_there_is_named() -> None:
 
 @given(st.lists(st.lists(st.integers(0, 30), max_size=4), max_size=30))
 def test_every_acyclic_graph_is_ordered_completely(earlier: list[list[int]]) -> None:
-    needs = {str(at): tuple(str(need % at) for need in wanted) if at else ()
-             for at, wanted in enumerate(earlier)}
+    needs = {str(at): tuple(str(need % at) for need in desired) if at else ()
+             for at, desired in enumerate(earlier)}
     levels = graph.levels(needs)
     depth = {name: wave for wave, names in enumerate(levels) for name in names}
     assert set(depth) == set(needs)
-    assert all(depth[need] < depth[name] for name, wanted in needs.items() for need in wanted)
+    assert all(depth[need] < depth[name] for name, desired in needs.items() for need in desired)

@@ -9,7 +9,7 @@ from fournines.blueprint.files import NodeFile
 from fournines.blueprint.steps import JointRestart
 from fournines.engine.apply import apply
 from fournines.engine.compile import Blueprint
-from fournines.engine.steps.desired_state import FilesAsWanted, PathState
+from fournines.engine.steps.desired_state import FilesAsDesired, PathState
 from fournines.layers.layer import Site
 from store_cluster import FRONT, FRONT_UNIT, NODES, STORE, World, front, make_blueprint, mask
 
@@ -20,7 +20,7 @@ def speaking(protocol: bytes) -> Blueprint:
     def contribute(site: Site) -> Contribution:
         whole, config = front(site), NodeFile(CONFIG, protocol)
         (service,) = whole.services
-        written = FilesAsWanted(dict.fromkeys(NODES, (PathState.wanted(config),)))
+        written = FilesAsDesired(dict.fromkeys(NODES, (PathState.desired(config),)))
         joint = JointRestart(written, "no mixed mode")
         return replace(whole, files=dict.fromkeys(NODES, (config,)),
                        services=(replace(service, files=(CONFIG,), joint_restart=joint),))
@@ -36,10 +36,10 @@ async def applied(world: World, blueprint: Blueprint) -> None:
 async def test_each_member_is_stopped_and_started_once(world: World) -> None:
     await applied(world, speaking(b"old"))
     world.events.clear()
-    wanted = speaking(b"new")
-    first = (await world.plan(wanted)).steps[0]
+    desired = speaking(b"new")
+    first = (await world.plan(desired)).steps[0]
     assert (first.name, first.why) == (f"front: stop {FRONT_UNIT} on all nodes", "no mixed mode")
     assert {action.does[0] for action in first.actions} == {f"systemctl stop {FRONT_UNIT}"}
-    await applied(world, wanted)
+    await applied(world, desired)
     assert sorted(world.events) == [f"{node} start {FRONT_UNIT}" for node in NODES]
-    assert (await world.plan(wanted)).exit_code == 0
+    assert (await world.plan(desired)).exit_code == 0

@@ -27,7 +27,7 @@ from fournines.layers.storage import health as storage
 
 LEFT = Probe("copy.left", {"ctl1": Run(("left",))}, lambda reply: reply["left"])
 METER = Meter.counting(replace(LEFT, name="copy.meter", requests={"ctl1": Run(("meter",))}), "objects")
-COPIED, START, TIMEOUT_S = Fact(LEFT.name, wanted=0), Unit("start", "copy.service", 100.0), 100.0
+COPIED, START, TIMEOUT_S = Fact(LEFT.name, desired=0), Unit("start", "copy.service", 100.0), 100.0
 
 
 class SkippingLoop(asyncio.SelectorEventLoop):
@@ -155,14 +155,14 @@ def test_the_final_check_follows_progress(left, outcome, seconds) -> None:
 
 
 def test_the_meter_of_an_invariant_that_holds_does_not_extend_the_check() -> None:
-    holds = replace(RECOVERED, holds=OnAny(("ctl1",), Fact(LEFT.name, test=Comparison.NE, wanted=-1)))
+    holds = replace(RECOVERED, holds=OnAny(("ctl1",), Fact(LEFT.name, test=Comparison.NE, desired=-1)))
     ended, _ = run(Copier(steady), blueprint_of(invariants=(holds, replace(RECOVERED, meter=None))))
     assert (ended.outcome, ended.seconds) == ("not whole", pytest.approx(TIMEOUT_S, abs=1))
 
 
 def test_verify_keeps_the_time_that_it_was_given() -> None:
     (checked,) = finish(check(blueprint_of(invariants=(RECOVERED,)), {"ctl1": Copier(steady)}, TIMEOUT_S))
-    assert checked.judgement.truth is False
+    assert checked.evaluation.truth is False
 
 
 @pytest.mark.parametrize(("pgmap", "left"), [

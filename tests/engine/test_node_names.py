@@ -28,7 +28,7 @@ def test_equal_reasons_are_merged_and_the_rest_is_counted():
     assert (different[0], different[-1]) == ("cmp1: lost cmp1", "and 88 more")
 
 
-@pytest.mark.parametrize(("test", "wanted", "found", "text"), [
+@pytest.mark.parametrize(("test", "desired", "found", "text"), [
     ("EQ", True, False, "is false, expected true"),
     ("EQ", (), ("a", "b"), "is [a, b], expected empty"),
     ("NE", "", "", "is empty, expected anything else"),
@@ -36,7 +36,7 @@ def test_equal_reasons_are_merged_and_the_rest_is_counted():
     ("IN", ("a", "b"), None, "is not set, expected one of [a, b]"),
     ("HAS", "a", frozenset("cb"), "is [b, c], expected it to contain a"),
 ])
-def test_an_unmet_fact_says_what_was_found_and_expected(test, wanted, found, text):
-    fact = predicate.Fact("layer.probe", "", predicate.Test[test], wanted)
-    judged = fact.judge(Snapshot({"ctl1": {"layer.probe": found}}, {}), "ctl1")
-    assert (judged.truth, judged.because) == (False, f"ctl1: layer.probe {text}")
+def test_an_unmet_fact_says_what_was_found_and_expected(test, desired, found, text):
+    fact = predicate.Fact("layer.probe", "", predicate.Test[test], desired)
+    evaluated = fact.evaluate(Snapshot({"ctl1": {"layer.probe": found}}, {}), "ctl1")
+    assert (evaluated.truth, evaluated.because) == (False, f"ctl1: layer.probe {text}")

@@ -94,7 +94,8 @@ def test_a_predicates_probes_are_known_without_running_them() -> None:
 
 def test_a_predicate_that_compares_all_nodes_is_followed_too() -> None:
     class Most:
-        def judge(self, snapshot: Snapshot, node: str) -> None:
+        def evaluate(self, snapshot: Snapshot, node: str) -> None:
             snapshot.known("seqno")
 
-    assert consulted((Most(),), "ctl1", NODES) == {(node, "seqno") for node in NODES}  # type: ignore[arg-type]
+    assert consulted((Most(),), "ctl1", NODES) == {(node, "seqno")
+                                                   for node in NODES}  # type: ignore[arg-type]

@@ -64,7 +64,7 @@ async def test_an_unanswered_condition_is_checked_again_when_the_step_runs(world
     plan = await world.plan(make_blueprint())
     account = next(action for action in plan.actions if action.step == "store: make the account")
     assert account.node == "ctl1"
-    assert "store.state is ready (not yet: ctl1: store.state: no answer" in account.guard
+    assert "store.state is ready (not yet: ctl1: store.state: no answer" in account.precondition
 
 
 async def test_a_changed_file_restarts_its_service_one_member_at_a_time(world: World) -> None:

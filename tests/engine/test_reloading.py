@@ -59,12 +59,12 @@ async def test_a_changed_configuration_is_reloaded(world: World) -> None:
 
 async def test_a_changed_drop_in_restarts_the_unit(world: World) -> None:
     await built(world)
-    wanted = reloading(drop_in=b"[Service]\nNice=2\n")
-    assert does(await world.plan(wanted))[:3] == [
+    desired = reloading(drop_in=b"[Service]\nNice=2\n")
+    assert does(await world.plan(desired))[:3] == [
         (UNIT_RESTART, node, f"systemctl restart {FRONT_UNIT}") for node in NODES]
-    await applied(world, wanted)
+    await applied(world, desired)
     assert world.events == [f"{node} restart {FRONT_UNIT}" for node in NODES]
-    assert (await world.plan(wanted)).exit_code == 0
+    assert (await world.plan(desired)).exit_code == 0
 
 
 async def test_a_missed_restart_after_a_drop_in_change_is_found_by_its_stamp(world: World) -> None:
@@ -78,7 +78,7 @@ def telling(config: bytes) -> Blueprint:
     def contribute(site: Site) -> Contribution:
         whole = front(site)
         (service,) = whole.services
-        told = Fact("front.loaded", wanted=config.decode())
+        told = Fact("front.loaded", desired=config.decode())
         return replace(
             whole, files=dict.fromkeys(NODES, (NodeFile(CONFIG, config),)),
             probes=(Probe("front.loaded", dict.fromkeys(NODES, LOADED), text_at("loaded")),),
@@ -105,14 +105,14 @@ def runs_with(world: World, loaded: str | None) -> None:
 async def test_an_ineffective_reload_stops_the_rollout(world: World) -> None:
     runs_with(world, "one")
     await applied(world, telling(b"one"))
-    wanted = telling(b"two")
-    ended = await apply(await world.plan(wanted), wanted, world.nodes, lambda event: None, mask)
+    desired = telling(b"two")
+    ended = await apply(await world.plan(desired), desired, world.nodes, lambda event: None, mask)
     assert ended.outcome != "done"
     assert [world.nodes[name].files[CONFIG].content for name in NODES] == [b"two", b"one", b"one"]
-    assert does(await world.plan(wanted))[0] == (RESTART, "ctl1", f"systemctl reload {FRONT_UNIT}")
+    assert does(await world.plan(desired))[0] == (RESTART, "ctl1", f"systemctl reload {FRONT_UNIT}")
     runs_with(world, "two")
-    await applied(world, wanted)
-    assert (await world.plan(wanted)).exit_code == 0
+    await applied(world, desired)
+    assert (await world.plan(desired)).exit_code == 0
 
 
 async def test_a_member_whose_configuration_contradicts_its_stamp_is_reloaded(world: World) -> None:

@@ -76,7 +76,7 @@ async def test_one_failure_keeps_the_whole_group_from_the_other_nodes(running: W
 @pytest.mark.parametrize("can_move", [True, False])
 async def test_a_role_moves_just_before_its_node_restarts(world: World, can_move: bool) -> None:
     def contribute(site: Site) -> Contribution:
-        has_role, ready = Fact("store.account"), Fact("store.state", wanted="ready")
+        has_role, ready = Fact("store.account"), Fact("store.state", desired="ready")
         return replace(front(site), handovers={STORE_UNIT: {node: Step(
             "front: move the role", On.FIRST, {node: (Run(("move",)),)}, "it would be cut",
             unless=Not(has_role), only_if=ready if can_move else Not(ready)) for node in NODES}})
@@ -84,8 +84,8 @@ async def test_a_role_moves_just_before_its_node_restarts(world: World, can_move
     await applied(world, make_blueprint())
     world.accounts = {"ctl2"}
     world.nodes["ctl2"].script(Run(("move",)), lambda _request: world.events.append("moved") or {"rc": 0})
-    wanted = make_blueprint(StoreSpec("size = 2"), (STORE, replace(FRONT, contribute=contribute)))
-    assert (await world.plan(wanted)).actions[0].does[0] == "if needed, front: move the role"
-    await applied(world, wanted)
+    desired = make_blueprint(StoreSpec("size = 2"), (STORE, replace(FRONT, contribute=contribute)))
+    assert (await world.plan(desired)).actions[0].does[0] == "if needed, front: move the role"
+    await applied(world, desired)
     first, *later = (f"{node} restart {STORE_UNIT}" for node in NODES)
     assert world.events == [first, *(["moved"] if can_move else []), *later]

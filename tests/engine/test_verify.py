@@ -67,10 +67,10 @@ async def test_a_failing_invariant_keeps_its_remedy_when_a_node_is_unreachable(w
 
 
 def test_an_unrelated_unreachable_node_does_not_change_the_remedy() -> None:
-    ready = Invariant("ctl1 is ready", OnEvery(("ctl1",), Fact("store.state", wanted="ready")), "start it")
+    ready = Invariant("ctl1 is ready", OnEvery(("ctl1",), Fact("store.state", desired="ready")), "start it")
     silent = Snapshot({"ctl1": {"store.state": Absent("timed out")}}, {"ctl3": Gone("no route to host")})
     checked = verify_one(ready, silent)
-    assert (checked.judgement.truth, checked.remedy) == (None, "start it")
+    assert (checked.evaluation.truth, checked.remedy) == (None, "start it")
 
 
 async def test_a_warning_alone_is_no_failure(world: World) -> None:

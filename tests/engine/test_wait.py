@@ -5,7 +5,7 @@ from itertools import pairwise
 
 import pytest
 
-from fournines.blueprint.predicate import Judgement
+from fournines.blueprint.predicate import Evaluation
 from fournines.engine import wait
 from fournines.engine.wait import wait_until
 from fournines.errors import GateTimeout, Interrupted
@@ -14,16 +14,16 @@ from fournines.errors import GateTimeout, Interrupted
 class Looks:
     """Answers one judgement after the other, then the last for ever."""
 
-    def __init__(self, *judgements: Judgement) -> None:
-        self.judgements, self.count = list(judgements), 0
+    def __init__(self, *evaluations: Evaluation) -> None:
+        self.evaluations, self.count = list(evaluations), 0
 
-    async def __call__(self) -> Judgement:
+    async def __call__(self) -> Evaluation:
         self.count += 1
-        return self.judgements.pop(0) if len(self.judgements) > 1 else self.judgements[0]
+        return self.evaluations.pop(0) if len(self.evaluations) > 1 else self.evaluations[0]
 
 
-JOINING, SYNCED = Judgement(False, "state is Joining"), Judgement(True, "state is Synced")
-UNKNOWN = Judgement(None, "no answer")
+JOINING, SYNCED = Evaluation(False, "state is Joining"), Evaluation(True, "state is Synced")
+UNKNOWN = Evaluation(None, "no answer")
 
 
 async def test_it_returns_as_soon_as_the_condition_holds() -> None:
@@ -45,7 +45,7 @@ async def test_a_timeout_reports_what_was_found() -> None:
 
 
 async def test_a_hanging_poll_times_out() -> None:
-    async def hang() -> Judgement:
+    async def hang() -> Evaluation:
         await asyncio.Event().wait()
         return SYNCED
 
@@ -73,7 +73,7 @@ async def test_slow_polls_are_spaced_out(
     loop = asyncio.get_running_loop()
     monkeypatch.setattr(loop, "time", lambda: now_s)
 
-    async def look() -> Judgement:
+    async def look() -> Evaluation:
         nonlocal now_s
         looks_at.append(now_s)
         now_s += looking_s

@@ -50,11 +50,11 @@ def rendered(example: Path) -> dict[str, str]:
 
 
 def _list(compiled: Blueprint, node: str, scripts: Mapping[bytes, str]) -> str:
-    places = [f"{each.mode:04o} {each.owner}:{each.group} {each.path}/"
-              for each in compiled.directories[node]]
-    places += [_line(each, scripts) for each in compiled.files[node]]
+    paths = [f"{each.mode:04o} {each.owner}:{each.group} {each.path}/"
+             for each in compiled.directories[node]]
+    paths += [_line(each, scripts) for each in compiled.files[node]]
     return (_lines("packages", sorted(compiled.packages[node]))
-            + _lines("files", sorted(places, key=_path)))
+            + _lines("files", sorted(paths, key=_path)))
 
 
 def _line(each: NodeFile, scripts: Mapping[bytes, str]) -> str:

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from fournines.audit.collect import collect
-from fournines.audit.evaluate import judge
+from fournines.audit.evaluate import evaluate
 from fournines.audit.rule import RULES
 
 HERE = Path(__file__).parent
@@ -39,7 +39,7 @@ def guide_lines() -> dict[tuple[str, int], int]:
 def found() -> set[tuple[str, int]]:
     """Every finding as (rule, line of the HA Guide)."""
     lines = guide_lines()
-    verdicts = judge(collect([HERE])).verdicts
+    verdicts = evaluate(collect([HERE])).verdicts
     return {(verdict.rule.id, lines.get((verdict.place.file, verdict.place.line), 0)) for verdict in verdicts}
 
 

@@ -19,7 +19,7 @@ from fournines.drills.analysis.evaluate import HEALTHY_AGAIN
 from fournines.errors import CommandFailed
 from fournines.lab.drivers.driver import Power
 from fournines.lab.lab import Lab
-from fournines.lab.paths import Places
+from fournines.lab.paths import Paths
 from fournines.layers.ceph.artifacts import OSD_FILE
 from lab.conftest import on
 from selection import RELEASES
@@ -130,8 +130,8 @@ class ControlPlane:
 
     def reinstall_but_keep_osds(self, *nodes: str) -> None:
         """A lab's OSD is a file on the system disk. It is put aside, as a server's data disk would stay."""
-        places = Places().lab(self.lab.name)
-        files = {places.node(name).srv / OSD_FILE.removeprefix("/srv/"): places.directory / f"{name}.osd"
+        paths = Paths().lab(self.lab.name)
+        files = {paths.node(name).srv / OSD_FILE.removeprefix("/srv/"): paths.directory / f"{name}.osd"
                  for name in nodes}
         for name in nodes:
             self.lab.machine(name).power_off()

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from fournines.lab.paths import Places
+from fournines.lab.paths import Paths
 from lab.conftest import on
 from lab.controlplane import EXAMPLE, ControlPlane, kill_once, up_and_applied
 
@@ -91,7 +91,7 @@ class TestOneRelease:
 
     def test_a_scheduled_backup_also_brings_the_operators_files_back(self, plane: ControlPlane) -> None:
         before, text = state(plane), plane.file.read_text()
-        shutil.copy(Places().lab("backups").node("ctl1").srv / "copied", plane.file.parent / "copied")
+        shutil.copy(Paths().lab("backups").node("ctl1").srv / "copied", plane.file.parent / "copied")
         succeed(plane, "lab", "reinstall", *CONTROLLERS)
         shutil.rmtree(plane.file.parent / ".fournines")
         plane.file.unlink()

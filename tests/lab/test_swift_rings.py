@@ -58,11 +58,11 @@ def is_intact(plane: ControlPlane, name: str) -> bool:
     return copy.read_bytes() == (plane.file.parent / name).read_bytes()
 
 
-def wait_for_objects(plane: ControlPlane, *wanted: int) -> None:
+def wait_for_objects(plane: ControlPlane, *desired: int) -> None:
     """Wait until each node has that many objects."""
     deadline = time.monotonic() + 600
     while (found := tuple(len(on(plane.lab, node, "sh", "-c", "find /srv/node -name '*.data' || true")
-                              .split()) for node in NODES)) != wanted:
+                              .split()) for node in NODES)) != desired:
         assert time.monotonic() < deadline, found
         time.sleep(5)
 

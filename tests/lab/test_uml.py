@@ -16,7 +16,7 @@ from fournines.errors import CommandFailed, LabError
 from fournines.lab.drivers.cgroups import ControlGroup
 from fournines.lab.drivers.driver import Power
 from fournines.lab.lab import Lab
-from fournines.lab.paths import Places
+from fournines.lab.paths import Paths
 from fournines.lab.process import run
 from fournines.lab.requirements import findings
 from lab.conftest import (
@@ -180,7 +180,7 @@ def test_reinstall_blanks_every_disk_and_changes_the_host_key(mixed: Lab) -> Non
 def test_a_login_interrupted_by_a_reboot_ends(mixed: Lab) -> None:
     """OpenSSH sends no keepalives before the login completes."""
     machine = mixed.machine("ctl2")
-    argv = json.loads(Places().lab(NAME).node("ctl2").state.read_text())["door"]
+    argv = json.loads(Paths().lab(NAME).node("ctl2").state.read_text())["door"]
     (through,) = (word.partition("=")[2] for word in argv if word.startswith("-oProxyCommand="))
     with subprocess.Popen(shlex.split(through), stdin=subprocess.PIPE, stdout=subprocess.PIPE) as login:
         try:

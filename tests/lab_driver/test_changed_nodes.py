@@ -13,7 +13,7 @@ from fournines.api.context import load
 from fournines.api.operations.lab_nodes import predates_lab
 from fournines.lab import keys
 from fournines.lab.layout import Driver, Layout, Made, read_layout, write_layout
-from fournines.lab.paths import LabPlaces, Places
+from fournines.lab.paths import LabPaths, Paths
 from lab_cluster import small_cluster
 
 MADE = Made(Driver.NSPAWN, {}, {})
@@ -41,8 +41,8 @@ def test_known_hosts_has_one_line_for_each_node(tmp_path: Path) -> None:
 
 
 def test_a_run_on_an_earlier_lab_is_not_resumed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    lab, created_s = LabPlaces(tmp_path), datetime(2026, 1, 2, 3, 4, 5, 900000, UTC).timestamp()
-    monkeypatch.setattr(Places, "lab", lambda self, name: lab)
+    lab, created_s = LabPaths(tmp_path), datetime(2026, 1, 2, 3, 4, 5, 900000, UTC).timestamp()
+    monkeypatch.setattr(Paths, "lab", lambda self, name: lab)
     lab.state.touch()
     lab.key.touch()
     os.utime(lab.key, (created_s, created_s))

@@ -10,7 +10,7 @@ import pytest
 from fournines.cluster.topology import Vip
 from fournines.errors import LabError
 from fournines.lab.client import client_argv, client_environment, client_hosts
-from fournines.lab.paths import Places
+from fournines.lab.paths import Paths
 from lab_cluster import small_cluster
 
 
@@ -32,4 +32,4 @@ def test_nodes_and_the_public_fqdn_have_hosts_entries():
 
 def test_a_lab_that_is_not_up_is_refused(tmp_path):
     with pytest.raises(LabError, match=r"is not up|needs root"):
-        client_argv(small_cluster(), ["true"], Places(labs=tmp_path))
+        client_argv(small_cluster(), ["true"], Paths(labs=tmp_path))

@@ -12,7 +12,7 @@ from fournines.lab.drivers import shared_disk
 from fournines.lab.drivers.driver import Power
 from fournines.lab.hardware_faults import HardwareFaults
 from fournines.lab.layout import Driver, Made
-from fournines.lab.paths import NodePlaces
+from fournines.lab.paths import NodePaths
 
 
 def faults(folder, *, shared=False, power=Power.OFF):
@@ -20,16 +20,16 @@ def faults(folder, *, shared=False, power=Power.OFF):
     folder.mkdir(exist_ok=True)
     disks = (Disk("/dev/a", 1, shared=shared), Disk("/dev/b", 1, shared=shared))
     return HardwareFaults(SimpleNamespace(name=folder.name, power=power),
-                          Made(Driver.NSPAWN, {}, {"management": "eth0"}, disks), NodePlaces(folder))
+                          Made(Driver.NSPAWN, {}, {"management": "eth0"}, disks), NodePaths(folder))
 
 
 def fill(machine):
     for number, content in enumerate((b"a", b"b")):
-        machine.places.data(number).write_bytes(content)
+        machine.paths.data(number).write_bytes(content)
 
 
 def contents(machine):
-    return [machine.places.data(number).read_bytes() for number in (0, 1)]
+    return [machine.paths.data(number).read_bytes() for number in (0, 1)]
 
 
 def test_a_replaced_disk_is_blank(tmp_path):
@@ -43,7 +43,7 @@ def test_a_replaced_disk_is_blank(tmp_path):
 
 def test_shared_disks_are_swapped_on_one_node_only(tmp_path):
     nodes = {name: faults(tmp_path / name, shared=True) for name in ("one", "other")}
-    shared_disk.prepare({name: each.places for name, each in nodes.items()},
+    shared_disk.prepare({name: each.paths for name, each in nodes.items()},
                         {name: each.made.disks for name, each in nodes.items()})
     fill(nodes["one"])
 

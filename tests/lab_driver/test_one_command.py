@@ -8,14 +8,14 @@ import pytest
 
 from fournines.errors import FourninesError, Refused
 from fournines.lab.lab import Lab
-from fournines.lab.paths import Places
+from fournines.lab.paths import Paths
 from lab_cluster import small_cluster
 
 
 def test_a_command_is_refused_while_another_changes_the_lab(tmp_path: Path) -> None:
-    places = Places(images=tmp_path / "images", labs=tmp_path / "labs")
-    lab = Lab(small_cluster("busy"), places=places)
-    directory = places.lab("busy").directory
+    paths = Paths(images=tmp_path / "images", labs=tmp_path / "labs")
+    lab = Lab(small_cluster("busy"), paths=paths)
+    directory = paths.lab("busy").directory
     directory.mkdir(parents=True)
     descriptor = os.open(directory, os.O_RDONLY | os.O_DIRECTORY)
     try:

@@ -46,7 +46,7 @@ def test_what_pacemaker_runs_is_not_stopped(seen: Boot, view: object, acts: bool
     assert (decision.verdict is not DecisionKind.NOTHING) is acts
     if acts:
         assert STOP.only_if is not None
-        assert (STOP.only_if.judge(snapshot, "node1").truth is True) is may
+        assert (STOP.only_if.evaluate(snapshot, "node1").truth is True) is may
 
 
 def test_the_step_stops_the_unit_and_pacemakers_own_unit_is_parsed_separately() -> None:

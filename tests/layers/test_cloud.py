@@ -116,8 +116,8 @@ def test_an_ovn_database_is_created_only_if_no_member_can_have_one(blueprint, fi
     known = dict(zip(CONTROLLERS, files, strict=True))
     snapshot = Snapshot({node: {"ovn.northbound_file": kind} for node, kind in known.items() if kind},
                         {node: Gone("off") for node, kind in known.items() if not kind})
-    assert (step.unless.judge(snapshot, "ctl1").truth is not True) is needed
-    assert (step.only_if.judge(snapshot, "ctl1").truth is True) is allowed
+    assert (step.unless.evaluate(snapshot, "ctl1").truth is not True) is needed
+    assert (step.only_if.evaluate(snapshot, "ctl1").truth is True) is allowed
 
 
 @pytest.mark.parametrize(("listed", "created"), [("| cell0 |", True), ("| cell1 |", False), (None, False)])
@@ -174,8 +174,8 @@ def test_a_daemon_counts_only_if_its_service_lists_it_as_up():
     listed = cloud.parse_registry("services", {"stdout": json.dumps({"rows": rows})})
     registered = Registered(CONTROLLERS, "list", "cinder-volume")
     snapshot = Snapshot({"ctl1": {"list": Absent("refused")}, "ctl2": {"list": listed}}, {})
-    assert [registered.judge(snapshot, node).truth for node in CONTROLLERS] == [True, False, False]
-    assert registered.judge(Snapshot({}, {}), "ctl1").truth is None
+    assert [registered.evaluate(snapshot, node).truth for node in CONTROLLERS] == [True, False, False]
+    assert registered.evaluate(Snapshot({}, {}), "ctl1").truth is None
 
 
 def test_a_controller_that_is_a_compute_has_the_key_for_volumes_without_cinder(tmp_path):
@@ -188,4 +188,4 @@ def test_a_controller_that_is_a_compute_has_the_key_for_volumes_without_cinder(t
 def test_the_metadata_api_is_not_ready_while_it_only_listens(page, ready):
     facts = {f"api.unit.{nova.METADATA_UNIT}": True, "api.port.nova-metadata": True, **page}
     holds = api_health.ready(nova.SERVICE, nova.METADATA_UNIT)
-    assert holds.judge(Snapshot({"ctl1": facts}, {}), "ctl1").truth is ready
+    assert holds.evaluate(Snapshot({"ctl1": facts}, {}), "ctl1").truth is ready

@@ -128,7 +128,7 @@ def test_an_exchanged_storage_node_must_be_dead_and_nothing_waits_for_its_data()
     [dead] = [each.holds for each in work.requires if "OSDs of ctl3 are down" in each.name]
     for down, expected in (((), False), (("osd.2",), True)):
         host = {lost_osds.host_name("ctl3"): lost_osds.CrushHost(True, ("osd.2",), down)}
-        assert dead.judge(Snapshot({"ctl1": host, "ctl2": host}, {}), "").truth is expected
+        assert dead.evaluate(Snapshot({"ctl1": host, "ctl2": host}, {}), "").truth is expected
 
 
 def test_a_running_node_gives_up_the_vips_first_and_keeps_its_network() -> None:
@@ -148,8 +148,9 @@ def test_a_compute_with_an_instance_is_refused() -> None:
     probe = next(each for each in work.probes if each.name == "api.instances on cmp2")
     for rows, truth in (([], True), ([["4f1c"]], False)):
         answers = {probe.name: probe.parse(printed({"rows": rows}))}
-        assert required.holds.judge(Snapshot(dict.fromkeys(probe.requests, answers), {}), "").truth is truth
-    assert required.holds.judge(Snapshot({}, {}), "").truth is None
+        assert required.holds.evaluate(Snapshot(dict.fromkeys(probe.requests, answers), {}),
+                                       "").truth is truth
+    assert required.holds.evaluate(Snapshot({}, {}), "").truth is None
 
 
 def test_records_are_matched_by_whole_host_names() -> None:
@@ -166,7 +167,7 @@ def test_no_queue_may_lose_its_majority_or_its_only_messages(replicas, classic, 
 
     found = messaging.parse_placement(printed({"replicated": rows(replicas), "unreplicated": rows(classic)}))
     survive = messaging.QueuesSurvive(tuple(f"ctl{each}" for each in leaving))
-    assert survive.judge(Snapshot({"ctl3": {messaging.PLACEMENT: found}}, {}), "ctl3").truth is truth
+    assert survive.evaluate(Snapshot({"ctl3": {messaging.PLACEMENT: found}}, {}), "ctl3").truth is truth
 
 
 @pytest.mark.parametrize("entering", [("ctl1",), ("ctl4", "ctl5"), ("cmp2",)])
@@ -194,7 +195,7 @@ def test_queues_are_completed_for_a_broker_that_is_still_booting_when_the_plan_i
     step = blueprint_of(site_of(cloud(), "ctl1")).step("messaging: complete the quorum queues")
     pair = {BROKER: Broker("ready", members=("ctl2", "ctl3"))}
     snapshot = Snapshot({"ctl1": {BROKER: Broker("booting")}, "ctl2": pair, "ctl3": pair}, {})
-    assert step.unless.judge(snapshot, "ctl2").truth is False
+    assert step.unless.evaluate(snapshot, "ctl2").truth is False
 
 
 @pytest.mark.parametrize(("has_data", "other_runs", "joins"), [
@@ -202,7 +203,7 @@ def test_queues_are_completed_for_a_broker_that_is_still_booting_when_the_plan_i
 def test_etcd_adds_a_member_without_data_only_to_a_running_cluster(has_data, other_runs, joins) -> None:
     status = EtcdStatus(1, True, True, ()) if other_runs else Absent("refused")
     snapshot = Snapshot({"ctl1": {joining.HAS_DATA: has_data}, "ctl2": {STATUS: status}}, {})
-    assert joining.step(site_of(cloud())).unless.judge(snapshot, "ctl1").truth is not joins
+    assert joining.step(site_of(cloud())).unless.evaluate(snapshot, "ctl1").truth is not joins
 
 
 def test_an_etcd_member_that_never_started_is_found_by_its_address() -> None:
@@ -219,8 +220,8 @@ def test_the_first_controller_gets_its_brick_from_the_second_and_only_if_it_is_e
     assert list(step.do) == ["ctl2"]
     for entry, truth in (("nothing", True), ("/srv/brick/image", False)):
         snapshot = Snapshot({"ctl1": {images.BRICK_FILES: entry}, "ctl2": {images.BRICKS: bricks}}, {})
-        assert step.unless.judge(snapshot, "ctl2").truth is False
-        assert step.only_if.judge(snapshot, "ctl2").truth is truth
+        assert step.unless.evaluate(snapshot, "ctl2").truth is False
+        assert step.only_if.evaluate(snapshot, "ctl2").truth is truth
 
 
 def test_a_brick_is_removed_by_its_former_address() -> None:

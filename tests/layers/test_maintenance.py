@@ -82,7 +82,7 @@ def test_only_the_servers_of_a_drained_node_may_be_down() -> None:
     def holds(*down: str) -> bool | None:
         seen = Snapshot({"ctl1": {health.HAPROXY: health.Balancer(down, (), {})},
                          "ctl2": {drained.PROBE: drained.FULLY}}, {})
-        return health.SeesAllUp(("ctl1", "ctl2", "ctl3")).judge(seen, "ctl1").truth
+        return health.SeesAllUp(("ctl1", "ctl2", "ctl3")).evaluate(seen, "ctl1").truth
 
     assert (holds(), holds("database/ctl2", "keystone/ctl2")) == (True, True)
     assert holds("database/ctl2", "keystone/ctl3") is False

@@ -67,9 +67,9 @@ def option(blueprint, node, name):
                 if entry.key == name)
 
 
-def judged(blueprint, words, values):
+def evaluated(blueprint, words, values):
     (invariant,) = [each for each in blueprint.invariants if words in each.name]
-    return invariant.holds.judge(Snapshot(values, {}), "")
+    return invariant.holds.evaluate(Snapshot(values, {}), "")
 
 
 def test_the_memory_reserve_grows_with_roles_and_osds(blueprint):
@@ -113,7 +113,7 @@ def test_each_controller_purges_in_its_own_hours(blueprint):
 def test_a_failed_purge_is_reported(blueprint):
     values = {node: {purge.RESULT: purge.parse_result({"stdout": f"{result}\n"})}
               for node, result in zip(CONTROLLERS, ("success", "timeout", "success"), strict=True)}
-    found = judged(blueprint, "last purge", values)
+    found = evaluated(blueprint, "last purge", values)
     assert found.truth is False
     assert "ctl2" in found.because
 
@@ -172,7 +172,7 @@ def test_a_loopback_name_server_is_reported_unless_config_names_others(tmp_path,
     stub = name_servers.parse_loopback({"stdout": "#nameserver ::1\nnameserver 127.0.0.53\nsearch .\n"})
     assert stub == ("127.0.0.53",)
     values = {node: {name_servers.PROBE: stub} for node in CONTROLLERS}
-    assert judged(blueprint, "name server", values).truth is False
+    assert evaluated(blueprint, "name server", values).truth is False
     own = compiled(tmp_path, with_config("{neutron: {ovn: {dns_servers: [192.0.2.53]}}}"))
     assert not [each for each in own.invariants if "name server" in each.name]
 
@@ -194,7 +194,7 @@ def test_a_bridge_does_not_take_over_a_shared_interface(blueprint, links, passes
                           for name, addresses in links.items()])
     snapshot = Snapshot({"ctl1": {uplinks.PROBE: uplinks.parse_interfaces({"stdout": printed})}}, {})
     step = blueprint.step("ovn: check that bridged networks have their own interfaces")
-    assert step.only_if.judge(snapshot, "ctl1").truth is passes
+    assert step.only_if.evaluate(snapshot, "ctl1").truth is passes
 
 
 def test_the_example_has_no_warning(tmp_path):
@@ -240,7 +240,7 @@ def test_a_limit_in_the_file_is_used_and_gets_a_warning_if_too_low(tmp_path):
 def test_only_a_new_cloud_is_refused_for_a_loopback_name_server(blueprint, servers, configured, passes):
     values = {node: {name_servers.PROBE: servers, name_servers.CONFIGURED: configured and node == "ctl2"}
               for node in CONTROLLERS}
-    assert blueprint.step(name_servers.CHECK).only_if.judge(Snapshot(values, {}), "ctl1").truth is passes
+    assert blueprint.step(name_servers.CHECK).only_if.evaluate(Snapshot(values, {}), "ctl1").truth is passes
 
 
 @pytest.mark.parametrize(("version", "planned"), [(None, True), ("1.0", False)])

@@ -83,10 +83,10 @@ def test_pacemaker_restarts_the_resource_after_its_files_are_written() -> None:
     file = ("/etc/glance/glance-api.conf",)
     for told, to_do, holds in ((Configuration(()), False, True), (Configuration(file), True, False),
                                (Configuration((), file), True, True)):
-        assert current.judge(seen(told), "ctl1").truth is not to_do
-        assert broken.judge(seen(told), "ctl1").truth is holds
+        assert current.evaluate(seen(told), "ctl1").truth is not to_do
+        assert broken.evaluate(seen(told), "ctl1").truth is holds
     away = Snapshot(seen(Configuration(())).values, {"ctl2": Gone("off")})
-    assert current.judge(away, "ctl1").truth is None
+    assert current.evaluate(away, "ctl1").truth is None
 
 
 def test_systemd_restarts_in_place_if_a_pacemaker_stop_would_remove_state() -> None:
@@ -107,7 +107,7 @@ def test_a_restart_is_done_once_the_resource_runs_again(runs_on: str, done: bool
     placed = (Placed("p_glance-api", runs_on, "Started"),) if runs_on else ()
     view = Placements(quorate=True, dc="ctl1", online=NODES, offline=(), placed=placed)
     seen = Snapshot({node: {glance.probe: Configuration(()), RESOURCES: view} for node in NODES}, {})
-    assert gate.holds.judge(seen, "ctl1").truth is done
+    assert gate.holds.evaluate(seen, "ctl1").truth is done
 
 
 def test_the_probe_contains_no_secret() -> None:

@@ -48,9 +48,9 @@ def test_meta_data_is_valid_by_the_dtd_of_resource_agents(node: Node, agent: str
     if not DTD.exists() or not shutil.which("xmllint"):
         pytest.skip("needs the packages resource-agents and libxml2-utils")
     said = node.run(agent, "meta-data")
-    judged = subprocess.run(["xmllint", "--nonet", "--noout", "--valid", "-"], input=said.out, text=True,
-                            cwd=DTD.parent, capture_output=True, check=False)
-    assert (judged.returncode, judged.stderr) == (0, "")
+    evaluated = subprocess.run(["xmllint", "--nonet", "--noout", "--valid", "-"], input=said.out, text=True,
+                               cwd=DTD.parent, capture_output=True, check=False)
+    assert (evaluated.returncode, evaluated.stderr) == (0, "")
 
 
 @pytest.mark.parametrize("agent", AGENTS)

@@ -83,11 +83,11 @@ def given(folder: Path, service: SmallService, broker: Broker, silent_for: float
     return {"config": config, "plugin_config": plugin, "unit": service.unit, "silent_for": silent_for}
 
 
-def settled(node: Node, agent: str, wanted: int, parameters: Given, within_s: float = 30.0) -> str:
+def settled(node: Node, agent: str, desired: int, parameters: Given, within_s: float = 30.0) -> str:
     """The agent's output once its monitor returns that code, or else its last output."""
     end = time.monotonic() + within_s
-    while (said := node.run(agent, "monitor", **parameters)).code != wanted:
-        assert time.monotonic() < end, f"{agent}: not {wanted} but {said}"
+    while (said := node.run(agent, "monitor", **parameters)).code != desired:
+        assert time.monotonic() < end, f"{agent}: not {desired} but {said}"
         time.sleep(0.2)
     return said.err
 

@@ -76,12 +76,12 @@ def test_a_new_password_of_roots_does_not_take_the_database_down(
     sql.ask(path, "ALTER USER root@localhost IDENTIFIED BY 'correct horse'", within_s=20)
     with pytest.raises(sql.NoAnswer, match="1045"):
         sql.ask(path, QUESTION, within_s=20)
-    AGENT.well({})
+    AGENT.check_health({})
     assert "Access denied" in capsys.readouterr().err
     monkeypatch.setenv("OCF_RESKEY_answer_within", "1")
     server.send_signal(signal.SIGSTOP)
     with pytest.raises(Failure, match="timed out"):
-        AGENT.well({})
+        AGENT.check_health({})
 
 
 @pytest.mark.parametrize("said", [b"", b"\x01", b"\x00\x00\x00\x00", b"\x01\x00\x00\x00\x09",

@@ -33,14 +33,14 @@ def site():
 
 def test_accounts_are_imported_unless_a_ready_broker_has_their_passwords(site):
     (step,) = account_steps.steps(site, ())
-    wanted = {user.name: account_steps._digest(user.password_hash) for user in site_definitions(site).users}
+    desired = {user.name: account_steps._digest(user.password_hash) for user in site_definitions(site).users}
 
     def is_done(accounts):
         seen = {"node1": {BROKER: Absent("stopped")}, "node2": {BROKER: Broker("ready", accounts=accounts)}}
-        return step.unless.judge(Snapshot(seen, {}), "node1").truth
+        return step.unless.evaluate(Snapshot(seen, {}), "node1").truth
 
-    assert is_done({**wanted, "operators-own": "0"}) is True
-    assert is_done(dict.fromkeys(wanted, "other")) is False
+    assert is_done({**desired, "operators-own": "0"}) is True
+    assert is_done(dict.fromkeys(desired, "other")) is False
     assert is_done({}) is False
 
 
@@ -49,8 +49,8 @@ def test_corosync_reloads_only_when_every_member_has_the_key_file(site):
     written, old = Configuration(newer=("authkey",)), Configuration((), unwritten=("authkey",))
     for other, allowed in ((written, True), (old, False)):
         seen = Snapshot({"node1": {authkey.PROBE: written}, "node2": {authkey.PROBE: other}}, {})
-        assert step.unless.judge(seen, "node1").truth is False
-        assert step.only_if.judge(seen, "node1").truth is allowed
+        assert step.unless.evaluate(seen, "node1").truth is False
+        assert step.only_if.evaluate(seen, "node1").truth is allowed
 
 
 def test_a_reload_puts_a_file_into_effect(tmp_path):

@@ -41,7 +41,7 @@ def test_certificates_have_the_names(site):
 def test_the_kernel_may_have_either_name(site, name, holds):
     cluster = site.open("", NODE).cluster
     seen = {node.name: {health.NAME: node.name} for node in cluster.nodes} | {"ctl1": {health.NAME: name}}
-    assert health.invariants(cluster, {})[0].holds.judge(Snapshot(seen, {}), "ctl1").truth is holds
+    assert health.invariants(cluster, {})[0].holds.evaluate(Snapshot(seen, {}), "ctl1").truth is holds
 
 
 @pytest.mark.parametrize(("changes", "problem"), [

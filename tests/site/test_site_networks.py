@@ -100,15 +100,15 @@ LINKS = ("ip link add mgmt type veth peer name ext; ip link add tun type veth pe
     ("ip route del 10.2.2.0/25", "the route to 10.2.2.22 is from 10.1.0.11, not 10.2.0.11"),
 ])
 def test_the_check_reads_real_interfaces_and_routes(site, change, said):
-    wanted = interfaces.wanted(site.open("", *NAMED, *ROUTED).cluster)
-    (probe,) = interfaces.probes(wanted)
+    desired = interfaces.desired(site.open("", *NAMED, *ROUTED).cluster)
+    (probe,) = interfaces.probes(desired)
     printed = subprocess.run(["unshare", "--net", "sh", "-ec", f'{LINKS}; {change}; exec "$@"', "sh",
                               *probe.requests["ctl1"].argv],
                              capture_output=True, text=True, check=True).stdout
     snapshot = Snapshot({"ctl1": {probe.name: probe.parse({"stdout": printed})}}, {})
-    judgement = interfaces.Connected(wanted).judge(snapshot, "ctl1")
-    assert said in judgement.because
-    assert judgement.truth is (change == "true")
+    evaluation = interfaces.Connected(desired).evaluate(snapshot, "ctl1")
+    assert said in evaluation.because
+    assert evaluation.truth is (change == "true")
 
 
 def test_nodes_may_differ_in_datapath_and_hypervisor(site):

@@ -20,7 +20,7 @@ from fournines.engine.compile import Blueprint
 from fournines.engine.environment import install, wheels
 from fournines.engine.steps.desired_state import UnitUp
 from fournines.errors import FourninesError
-from fournines.lab.paths import Places
+from fournines.lab.paths import Paths
 from fournines.layers.api import health, records
 from fournines.nodes.fake import FakeFile, FakeNode, FakeUnit
 
@@ -117,7 +117,7 @@ def cloud(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Cloud:
     monkeypatch.setattr("fournines.api.applying.is_real", lambda *_: False)
     monkeypatch.setattr("fournines.api.operations.running.is_real", lambda *_: False)
     monkeypatch.setattr("fournines.api.inspecting.is_real", lambda *_: False)
-    monkeypatch.setattr("fournines.api.context.Places", lambda: Places(labs=tmp_path / "labs"))
+    monkeypatch.setattr("fournines.api.context.Places", lambda: Paths(labs=tmp_path / "labs"))
     monkeypatch.setattr(release_upgrade, "_backup", backup)
     monkeypatch.setattr(wheels, "fetch", nothing)
     monkeypatch.setattr(wheels, "as_file", lambda wheel, folder: WriteFile(f"{folder}/{wheel.name}", b""))

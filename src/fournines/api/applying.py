@@ -18,7 +18,7 @@ from fournines.api.operations.lab_nodes import boot_added_machines, predates_lab
 from fournines.api.planning import check_hosts, snapshot_for_plan
 from fournines.api.record import applied
 from fournines.api.record.changes import announce, pending
-from fournines.api.record.guard import locked, refuse_outdated_store
+from fournines.api.record.precondition import locked, refuse_outdated_store
 from fournines.cluster.secrets import SecretStore
 from fournines.engine.apply import COMES_LATE_S, ActionOutcome
 from fournines.engine.apply import apply as run_plan

@@ -39,13 +39,13 @@ def audit(*paths: str | Path, hosts: Sequence[str] = (), live: bool = False, sud
     nothing could be audited. ``coverage`` accounts for every file.
     """
     from fournines.audit.baseline import with_baseline
-    from fournines.audit.evaluate import judge
+    from fournines.audit.evaluate import evaluate
 
     known = read_baseline(baseline)
     with without_gc():
         cloud = collect_cloud([Path(path) for path in paths], hosts=hosts, live=live, sudo=sudo,
                               recover_within=recover_within, via=via, ssh_config=ssh_config, formats=formats)
-        return with_baseline(judge(cloud), known)
+        return with_baseline(evaluate(cloud), known)
 
 
 def read_baseline(path: str | Path | None) -> Counter[str]:

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 from fournines.api.context import Opened
 from fournines.errors import FourninesError
-from fournines.lab.paths import Places
+from fournines.lab.paths import Paths
 
 if TYPE_CHECKING:
     from fournines.nodes.channel import Transport
@@ -80,7 +80,7 @@ def is_cloud_lab(opened: Opened, via: Via) -> bool:
 
 def is_real(opened: Opened, via: Via, ssh_config: Path | None) -> bool:
     """Whether the nodes are real hosts. A lab can also be reached over SSH, with its own configuration."""
-    of_lab = Places().lab(opened.cluster.name).ssh_config
+    of_lab = Paths().lab(opened.cluster.name).ssh_config
     return not is_lab(opened, via) and (ssh_config is None or Path(ssh_config).resolve() != of_lab.resolve())
 
 

@@ -16,7 +16,7 @@ from fournines.cluster.topology import ROLES, Cluster
 from fournines.durable import write_durably
 from fournines.errors import FourninesError
 from fournines.findings import Finding, Severity
-from fournines.lab.paths import Places
+from fournines.lab.paths import Paths
 
 if TYPE_CHECKING:   # imported on use, so that commands start quickly
     from fournines.api.operations.backup.operator_files import OperatorFiles
@@ -180,11 +180,11 @@ class Opened:
     @property
     def has_lab(self) -> bool:
         """Whether this host runs a lab of this cluster that this user may enter."""
-        return os.access(Places().lab(self.cluster.name).state, os.R_OK)
+        return os.access(Paths().lab(self.cluster.name).state, os.R_OK)
 
     def note_in_lab(self) -> None:
         """Record the cluster file's path in its lab, as the default for later commands."""
-        note = Places().lab(self.cluster.name).directory / _NOTE
+        note = Paths().lab(self.cluster.name).directory / _NOTE
         write_durably(note, str(self.file.resolve()).encode())
 
 
@@ -231,19 +231,19 @@ def labs_of(file: Path | None) -> tuple[str, ...]:
     If there is no such lab, the name of the file's cluster.
     """
     path = file or _default_file()
-    made = tuple(note.parent.name for note in sorted(Places().labs.glob(f"*/{_NOTE}"))
+    made = tuple(note.parent.name for note in sorted(Paths().labs.glob(f"*/{_NOTE}"))
                  if Path(note.read_text(encoding="utf-8")) == path.resolve())
     return made or (open_cluster(path).cluster.name,)
 
 
 def file_or_new(file: Path | None) -> Path:
     """``file`` or the default cluster file, which need not exist while no lab is up."""
-    return file or (_default_file() if any(Places().labs.glob(f"*/{_NOTE}")) else DEFAULT_FILE)
+    return file or (_default_file() if any(Paths().labs.glob(f"*/{_NOTE}")) else DEFAULT_FILE)
 
 
 def _default_file() -> Path:
     """The cluster file of the only lab on this host, else ``./cluster.yaml``."""
-    noted = [Path(note.read_text(encoding="utf-8")) for note in sorted(Places().labs.glob(f"*/{_NOTE}"))]
+    noted = [Path(note.read_text(encoding="utf-8")) for note in sorted(Paths().labs.glob(f"*/{_NOTE}"))]
     if len(noted) == 1:
         if DEFAULT_FILE.exists() and DEFAULT_FILE.resolve() != noted[0]:
             print(f"note: using the lab of {noted[0]}, not ./{DEFAULT_FILE}", file=sys.stderr)

@@ -15,7 +15,7 @@ from fournines.api.connection import Via
 from fournines.api.context import Notify, Opened, ignore
 from fournines.api.operations.operation import Context, Local, Operation, Stage
 from fournines.api.operations.running import operate, preview
-from fournines.blueprint.predicate import Judgement
+from fournines.blueprint.predicate import Evaluation
 from fournines.blueprint.requests import Failed, Reply, Request
 from fournines.cluster.fencing_speed import power_action_s
 from fournines.engine.compile import Blueprint
@@ -200,13 +200,13 @@ class FenceTest:
         """Wait for a new boot id and a healthy cluster. Returns the problem and its remedy."""
         node = self.planned.node
 
-        async def booted() -> Judgement:
+        async def booted() -> Evaluation:
             now = (await self._boot_ids((node,))).get(node)
-            return Judgement(now is not None, "it does not answer", ())
+            return Evaluation(now is not None, "it does not answer", ())
 
-        async def healthy() -> Judgement:
+        async def healthy() -> Evaluation:
             problems = missing(await check(self.blueprint, self.nodes, 0.0, None))
-            return Judgement(not problems, "".join(problems[:1]), ())
+            return Evaluation(not problems, "".join(problems[:1]), ())
 
         try:
             self.tell(f"{node}: wait until it has booted")

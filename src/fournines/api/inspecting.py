@@ -39,7 +39,7 @@ def plan(opened: Opened, *, via: Via = Via.AUTO, ssh_config: Path | None = None,
             from fournines.api.operations.roster import survey
             from fournines.api.planning import check_hosts, plan_with_diffs
             from fournines.api.record.changes import pending
-            from fournines.api.record.guard import refuse_outdated_store
+            from fournines.api.record.precondition import refuse_outdated_store
 
             await refuse_outdated_store(opened, store, nodes, via, ssh_config, on_notice)
             checked = preflight and is_real(opened, via, ssh_config)

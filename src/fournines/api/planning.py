@@ -40,11 +40,11 @@ async def plan_with_diffs(blueprint: Blueprint, nodes: Mapping[str, Node], mask:
     """Observe and plan, then read the files that will change to show their diffs."""
     snapshot = await snapshot_for_plan(blueprint, nodes)
     plan = make_plan(blueprint, snapshot, mask)
-    wanted = contents_to_read(plan)
-    if not wanted:
+    desired = contents_to_read(plan)
+    if not desired:
         return plan
     by_node: dict[str, list[str]] = {}
-    for node, path in wanted:
+    for node, path in desired:
         by_node.setdefault(node, []).append(path)
 
     async def read(node: str, paths: Sequence[str]) -> Sequence[Reply]:

@@ -32,28 +32,28 @@ _PURPOSES = {Stage.ACCEPT: "servers accept TLS besides plain text", Stage.USE: "
 
 async def stages(opened: Opened, store: SecretStore, nodes: Mapping[str, Node]) -> list[Opened]:
     """The cluster at each stage that is left. The last is ``opened`` itself. Raises ``Refused``."""
-    wanted = opened.cluster.tls
-    if not wanted.apis and store.get(TLS_AUTHORITY) is None:
+    desired = opened.cluster.tls
+    if not desired.apis and store.get(TLS_AUTHORITY) is None:
         return [opened]
     begun = await _begun(nodes)
-    earlier = [] if begun is None else route(begun, wanted)[:-1]
+    earlier = [] if begun is None else route(begun, desired)[:-1]
     return [*(replace(opened, cluster=replace(opened.cluster, tls=tls)) for tls in earlier), opened]
 
 
-def route(begun: Tls, wanted: Tls) -> list[Tls]:
-    """The settings to apply in turn, ending with ``wanted``. Raises ``Refused`` if that turns TLS off."""
-    if begun.apis and not wanted.apis:
+def route(begun: Tls, desired: Tls) -> list[Tls]:
+    """The settings to apply in turn, ending with ``desired``. Raises ``Refused`` if that turns TLS off."""
+    if begun.apis and not desired.apis:
         raise Refused("the nodes use TLS, and the cluster file has no tls section",
                       hint="restore it; for clients without TLS, write tls: {plain_text: accept}")
-    if begun.backends and not wanted.backends:
+    if begun.backends and not desired.backends:
         raise Refused("the back ends use TLS, which cannot be turned off in a running cluster",
                       hint="remove backends: false from tls")
-    now = replace(wanted, apis=min(begun.apis, wanted.apis), backends=min(begun.backends, wanted.backends))
-    unfinished = Stage.OFF < now.apis < wanted.apis or Stage.OFF < now.backends < wanted.backends
-    found = [now] if unfinished or now == wanted else []
-    while now != wanted:
-        now = replace(wanted, apis=Stage(min(now.apis + 1, wanted.apis)),
-                      backends=Stage(min(now.backends + 1, wanted.backends)))
+    now = replace(desired, apis=min(begun.apis, desired.apis), backends=min(begun.backends, desired.backends))
+    unfinished = Stage.OFF < now.apis < desired.apis or Stage.OFF < now.backends < desired.backends
+    found = [now] if unfinished or now == desired else []
+    while now != desired:
+        now = replace(desired, apis=Stage(min(now.apis + 1, desired.apis)),
+                      backends=Stage(min(now.backends + 1, desired.backends)))
         found.append(now)
     return found
 

@@ -30,9 +30,9 @@ class Certificate:
 
     def covers(self, host: str) -> bool:
         """Whether a client that connects to ``host`` accepts it, by RFC 9525, section 6.3."""
-        wanted = host.lower().rstrip(".")
-        _, _, domain = wanted.partition(".")
-        return any(name in (wanted, f"*.{domain}") for name in self.names)
+        desired = host.lower().rstrip(".")
+        _, _, domain = desired.partition(".")
+        return any(name in (desired, f"*.{domain}") for name in self.names)
 
 
 @dataclass(frozen=True, slots=True)

@@ -213,8 +213,8 @@ class _Fields:
         self._value: dict[str, object] = value
         self._name = name
 
-    def _refusal(self, key: str, wanted: str) -> Unparsable:
-        return Unparsable(DEFINITIONS, 1, f"{key} in {self._name} is not {wanted}")
+    def _refusal(self, key: str, desired: str) -> Unparsable:
+        return Unparsable(DEFINITIONS, 1, f"{key} in {self._name} is not {desired}")
 
     def text(self, key: str, default: str | None = None) -> str:
         value = self._value.get(key, default)

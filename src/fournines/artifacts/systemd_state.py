@@ -17,10 +17,10 @@ _AT_BOOT = frozenset(("enabled", "enabled-runtime", "linked", "linked-runtime", 
 
 @dataclass(frozen=True, slots=True)
 class Unit:
-    """A unit is ``wanted`` if it is active, activating, failed or enabled."""
+    """A unit is ``desired`` if it is active, activating, failed or enabled."""
 
     name: str
-    wanted: bool
+    desired: bool
 
 
 @dataclass(frozen=True, slots=True)

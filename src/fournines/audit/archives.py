@@ -99,11 +99,11 @@ def _gather(archive: tarfile.TarFile, shown: str, kept: _Kept, prefix: str) -> N
                                       "unpack it and audit the directory"))
             return
         name = prefix + posixpath.normpath("/" + member.name).lstrip("/")
-        wanted = any(_places(name))
-        if (member.issym() or member.islnk()) and (wanted or split(name)[1]):   # or it may link to one
+        desired = any(_places(name))
+        if (member.issym() or member.islnk()) and (desired or split(name)[1]):   # or it may link to one
             target = prefix + member.linkname if member.islnk() else _target(name, member.linkname)
             kept.links[name] = posixpath.normpath("/" + target).lstrip("/")
-        elif member.isfile() and wanted:
+        elif member.isfile() and desired:
             if member.size > LARGEST_BYTES or kept.bytes + member.size > MOST_KEPT_BYTES:
                 kept.unread.append(Unread(f"{shown}:{name}", "it is too large to be configuration",
                                           "check that the file has the right name"))

@@ -98,7 +98,7 @@ class Audit:
         return self.evaluated_nothing or any(verdict.severity.rank <= threshold.rank for verdict in self.open)
 
 
-def judge(cloud: Cloud, rules: Iterable[Rule] | None = None) -> Audit:
+def evaluate(cloud: Cloud, rules: Iterable[Rule] | None = None) -> Audit:
     """Evaluate the given rules, or all of them."""
     accepted, everywhere = _accepted(cloud), {each.rule: each.reason for each in cloud.accepted}
     verdicts: dict[tuple[str, Severity, Place, str], Violation] = {}   # without duplicates

@@ -16,7 +16,7 @@ from dataclasses import dataclass, replace
 from fournines.artifacts.pacemaker import Configuration
 from fournines.audit.change import Draft, Remove
 from fournines.audit.cloud import Cloud, File
-from fournines.audit.evaluate import Audit, Violation, judge
+from fournines.audit.evaluate import Audit, Violation, evaluate
 from fournines.audit.formats import read
 
 _SECRET = re.compile(r"(?i)passw|passphrase|pass\b|secret|cookie|token_?key|_auth\b|auth_|://[^/\s:@]*:[^@\s]+@")
@@ -107,7 +107,7 @@ class _Trial:
     def after(self, drafts: Mapping[str, Draft]) -> Counter[tuple[str, str, str]]:
         """Count the findings with these texts in place of the originals."""
         files = tuple(_changed(file, drafts.get(file.shown)) for file in self._cloud.files)
-        return _counted(judge(replace(self._cloud, files=files)))
+        return _counted(evaluate(replace(self._cloud, files=files)))
 
 
 def _changed(file: File, draft: Draft | None) -> File:

@@ -34,9 +34,9 @@ class Program:
     units: re.Pattern[str]
     words: re.Pattern[str]
 
-    def runs(self, wanted: Iterable[Collection[str]], managed: Iterable[str]) -> bool:
+    def runs(self, desired: Iterable[Collection[str]], managed: Iterable[str]) -> bool:
         """Whether any node runs or enables it, or Pacemaker manages it."""
-        return (any(self.units.fullmatch(unit) for units in wanted for unit in units)
+        return (any(self.units.fullmatch(unit) for units in desired for unit in units)
                 or any(self.words.search(text) for text in managed))
 
 
@@ -63,7 +63,7 @@ _SERVICES = {name: _program(name, rf"(?:openstack-)?{name}(?:-.*)?|{_WEB_SERVERS
 
 def awake(cloud: Cloud) -> Cloud:
     """The cloud with the files of inactive programs moved from ``files`` to ``asleep``."""
-    told = {file.node: {_bare(unit.name) for unit in state.units if unit.wanted}
+    told = {file.node: {_bare(unit.name) for unit in state.units if unit.desired}
             for file, state in cloud.documents(systemd_state.Document)}
     # a unit that is enabled for the next boot may not be loaded yet
     for file, _ in cloud.documents(Enabled):

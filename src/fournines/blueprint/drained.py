@@ -9,7 +9,7 @@ import base64
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-from fournines.blueprint.predicate import Judgement, Predicate
+from fournines.blueprint.predicate import Evaluation, Predicate, evaluate
 from fournines.blueprint.requests import JsonValue, ReadFile
 from fournines.blueprint.snapshot import Probe, Snapshot
 
@@ -47,11 +47,11 @@ def drained_nodes(snapshot: Snapshot) -> dict[str, str]:
 class InService:
     """The node is not known to be drained. It is never unknown."""
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         state = snapshot.value(node, PROBE)
         if state in (PARTLY, FULLY):
-            return Judgement(False, f"{node}: is {state}", ((node, PROBE, str(state)),))
-        return Judgement(True, f"{node}: is not drained")
+            return Evaluation(False, f"{node}: is {state}", ((node, PROBE, str(state)),))
+        return Evaluation(True, f"{node}: is not drained")
 
     def __str__(self) -> str:
         return "it is not drained"
@@ -63,9 +63,9 @@ class UnlessDrained:
 
     part: Predicate
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
-        serving, inner = InService().judge(snapshot, node), self.part.judge(snapshot, node)
-        return inner if serving.truth else Judgement(True, serving.because, serving.consulted)
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
+        serving, inner = evaluate(InService(), snapshot, node), evaluate(self.part, snapshot, node)
+        return inner if serving.truth else Evaluation(True, serving.because, serving.consulted)
 
     def __str__(self) -> str:
         return str(self.part)
@@ -79,10 +79,10 @@ class DoneOrStopped:
     drained: str
     done: Predicate
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
-        inner, state = self.done.judge(snapshot, node), snapshot.value(self.drained, PROBE)
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
+        inner, state = evaluate(self.done, snapshot, node), snapshot.value(self.drained, PROBE)
         if inner.truth is None and state == FULLY:
-            return Judgement(True, f"{self.drained}: is {FULLY}", ((self.drained, PROBE, FULLY),))
+            return Evaluation(True, f"{self.drained}: is {FULLY}", ((self.drained, PROBE, FULLY),))
         return inner
 
     def __str__(self) -> str:

@@ -11,12 +11,13 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Protocol
 
+from fournines._aliases import PROTOCOL_METHODS
 from fournines.blueprint.node_names import grouped, name_list
 from fournines.blueprint.snapshot import Absent, Gone, Skipped, Snapshot
 
 
 @dataclass(frozen=True, slots=True)
-class Judgement:
+class Evaluation:
     """The result of evaluating a predicate."""
 
     truth: bool | None
@@ -30,7 +31,13 @@ class Judgement:
 class Predicate(Protocol):
     """A condition that can be evaluated against a snapshot, for a node."""
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement: ...
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation: ...
+
+
+def evaluate(predicate: Predicate, snapshot: Snapshot, node: str) -> Evaluation:
+    """Call this, not the method: a caller's own predicate may have the method under its released name."""
+    method = getattr(predicate, "evaluate", None) or getattr(predicate, PROTOCOL_METHODS["evaluate"])
+    return method(snapshot, node)
 
 
 class Test(StrEnum):
@@ -69,23 +76,23 @@ class Fact:
     field: str = ""
     """A dotted path of attributes or keys in the probe's value. Empty for the value itself."""
     test: Test = Test.EQ
-    wanted: object = True
+    desired: object = True
     """The expected value."""
     reason: str = ""
     """Another field that explains the value. It is quoted when the comparison fails."""
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         name = f"{self.probe}.{self.field}" if self.field else self.probe
         value = self.seen(snapshot, node)
         seen = ((node, name, str(value)),)
         if isinstance(value, Absent | Gone):
-            return Judgement(None, f"{node}: {name}: {value}", seen)
+            return Evaluation(None, f"{node}: {name}: {value}", seen)
         truth = self._compare(value)
         if truth:
-            return Judgement(True, f"{node}: {self}", seen)
-        expected = _EXPECTED[self.test].format(in_words(self.wanted))
+            return Evaluation(True, f"{node}: {self}", seen)
+        expected = _EXPECTED[self.test].format(in_words(self.desired))
         why = f": {Fact(self.probe, self.reason).seen(snapshot, node)}" if self.reason else ""
-        return Judgement(False, f"{node}: {name} is {in_words(value)}, expected {expected}{why}", seen)
+        return Evaluation(False, f"{node}: {name} is {in_words(value)}, expected {expected}{why}", seen)
 
     def seen(self, snapshot: Snapshot, node: str) -> object:
         """The observed value, ``Absent`` or ``Gone``."""
@@ -100,45 +107,45 @@ class Fact:
     def _compare(self, value: object) -> bool:
         match self.test:
             case Test.EQ:
-                return value == self.wanted
+                return value == self.desired
             case Test.NE:
-                return value != self.wanted
+                return value != self.desired
             case Test.GE | Test.LE:
-                if not isinstance(value, int | float) or not isinstance(self.wanted, int | float):
+                if not isinstance(value, int | float) or not isinstance(self.desired, int | float):
                     raise TypeError(f"{self.probe}.{self.field}: {value!r} cannot be ordered")
-                return value >= self.wanted if self.test is Test.GE else value <= self.wanted
+                return value >= self.desired if self.test is Test.GE else value <= self.desired
             case Test.IN:
-                return value in self.wanted  # type: ignore[operator]
+                return value in self.desired  # type: ignore[operator]
             case Test.HAS:
-                return self.wanted in value  # type: ignore[operator]
+                return self.desired in value  # type: ignore[operator]
 
     def __str__(self) -> str:
         name = f"{self.probe}.{self.field}" if self.field else self.probe
-        return f"{name} {self.test.value} {in_words(self.wanted)}"
+        return f"{name} {self.test.value} {in_words(self.desired)}"
 
 
-def _join(judgements: Sequence[Judgement], truth: bool | None) -> Judgement:
+def _join(evaluations: Sequence[Evaluation], truth: bool | None) -> Evaluation:
     """Combine judgements. The reason comes from those that decided the result."""
-    deciding = [item for item in judgements if item.truth is truth] or list(judgements)
-    consulted = tuple(fact for item in judgements for fact in item.consulted)
+    deciding = [item for item in evaluations if item.truth is truth] or list(evaluations)
+    consulted = tuple(fact for item in evaluations for fact in item.consulted)
     reasons = grouped((item.because for item in deciding), {node for node, _, _ in consulted})
-    return Judgement(truth, "; ".join(reasons), consulted)
+    return Evaluation(truth, "; ".join(reasons), consulted)
 
 
-def _tally(judgements: Sequence[Judgement]) -> tuple[int, int]:
+def _tally(evaluations: Sequence[Evaluation]) -> tuple[int, int]:
     """How many are true, and how many are true or unknown."""
-    certain = sum(item.truth is True for item in judgements)
-    return certain, certain + sum(item.truth is None for item in judgements)
+    certain = sum(item.truth is True for item in evaluations)
+    return certain, certain + sum(item.truth is None for item in evaluations)
 
 
-def _all(judgements: Sequence[Judgement]) -> Judgement:
-    truths = [item.truth for item in judgements]
-    return _join(judgements, False if False in truths else None if None in truths else True)
+def _all(evaluations: Sequence[Evaluation]) -> Evaluation:
+    truths = [item.truth for item in evaluations]
+    return _join(evaluations, False if False in truths else None if None in truths else True)
 
 
-def _any(judgements: Sequence[Judgement]) -> Judgement:
-    truths = [item.truth for item in judgements]
-    return _join(judgements, True if True in truths else None if None in truths else False)
+def _any(evaluations: Sequence[Evaluation]) -> Evaluation:
+    truths = [item.truth for item in evaluations]
+    return _join(evaluations, True if True in truths else None if None in truths else False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -147,8 +154,8 @@ class All:
 
     parts: tuple[Predicate, ...]
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
-        return _all([part.judge(snapshot, node) for part in self.parts])
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
+        return _all([evaluate(part, snapshot, node) for part in self.parts])
 
     def __str__(self) -> str:
         return " and ".join(map(str, self.parts))
@@ -160,8 +167,8 @@ class Either:
 
     parts: tuple[Predicate, ...]
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
-        return _any([part.judge(snapshot, node) for part in self.parts])
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
+        return _any([evaluate(part, snapshot, node) for part in self.parts])
 
     def __str__(self) -> str:
         return " or ".join(map(str, self.parts))
@@ -173,9 +180,9 @@ class Surely:
 
     part: Predicate
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
-        inner = self.part.judge(snapshot, node)
-        return Judgement(inner.truth is True, inner.because, inner.consulted)
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
+        inner = evaluate(self.part, snapshot, node)
+        return Evaluation(inner.truth is True, inner.because, inner.consulted)
 
     def __str__(self) -> str:
         return f"it is known that {self.part}"
@@ -187,9 +194,9 @@ class Not:
 
     part: Predicate
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
-        inner = self.part.judge(snapshot, node)
-        return Judgement(None if inner.truth is None else not inner.truth, inner.because, inner.consulted)
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
+        inner = evaluate(self.part, snapshot, node)
+        return Evaluation(None if inner.truth is None else not inner.truth, inner.because, inner.consulted)
 
     def __str__(self) -> str:
         return f"not ({self.part})"
@@ -201,11 +208,11 @@ class Answers:
 
     probe: str
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         value = snapshot.value(node, self.probe)
         truth = None if isinstance(value, Gone) else not isinstance(value, Absent)
         because = f"{node}: {self.probe} answers" if truth else f"{node}: {self.probe}: {value}"
-        return Judgement(truth, because, ((node, self.probe, "answers" if truth else str(value)),))
+        return Evaluation(truth, because, ((node, self.probe, "answers" if truth else str(value)),))
 
     def __str__(self) -> str:
         return f"{self.probe} answers"
@@ -218,8 +225,8 @@ class OnEvery:
     nodes: tuple[str, ...]
     part: Predicate
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
-        return _all([self.part.judge(snapshot, each) for each in self.nodes
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
+        return _all([evaluate(self.part, snapshot, each) for each in self.nodes
                      if not isinstance(snapshot.gone.get(each), Skipped)])
 
     def __str__(self) -> str:
@@ -233,8 +240,8 @@ class OnAny:
     nodes: tuple[str, ...]
     part: Predicate
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
-        return _any([self.part.judge(snapshot, each) for each in self.nodes])
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
+        return _any([evaluate(self.part, snapshot, each) for each in self.nodes])
 
     def __str__(self) -> str:
         return f"on any of {name_list(self.nodes)}: {self.part}"
@@ -247,8 +254,8 @@ class OnOthers:
     nodes: tuple[str, ...]
     part: Predicate
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
-        return _all([self.part.judge(snapshot, each) for each in self.nodes if each != node])
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
+        return _all([evaluate(self.part, snapshot, each) for each in self.nodes if each != node])
 
     def __str__(self) -> str:
         return f"on all others of {name_list(self.nodes)}: {self.part}"
@@ -262,14 +269,14 @@ class OnExactly:
     nodes: tuple[str, ...]
     part: Predicate
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
-        judged = [self.part.judge(snapshot, each) for each in self.nodes]
-        certain, possible = _tally(judged)
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
+        evaluated = [evaluate(self.part, snapshot, each) for each in self.nodes]
+        certain, possible = _tally(evaluated)
         truth = None if certain != possible and certain <= self.count <= possible else certain == self.count
         more = "" if certain == possible else " (or more)"
         expected = "" if truth else f", expected on {self.count}"
         because = f"{self.part}: on {certain} of {len(self.nodes)}{more}{expected}"
-        return Judgement(truth, because, tuple(fact for item in judged for fact in item.consulted))
+        return Evaluation(truth, because, tuple(fact for item in evaluated for fact in item.consulted))
 
     def __str__(self) -> str:
         return f"on exactly {self.count} of {name_list(self.nodes)}: {self.part}"
@@ -283,13 +290,14 @@ class OnAtLeast:
     nodes: tuple[str, ...]
     part: Predicate
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
-        judged = [self.part.judge(snapshot, each) for each in self.nodes]
-        certain, possible = _tally(judged)
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
+        evaluated = [evaluate(self.part, snapshot, each) for each in self.nodes]
+        certain, possible = _tally(evaluated)
         truth = True if certain >= self.count else None if possible >= self.count else False
         because = [f"{certain} of {len(self.nodes)} qualify, and {self.count} must",
-                   *(item.because for item in judged if not item.truth)]
-        return Judgement(truth, "; ".join(because), tuple(fact for item in judged for fact in item.consulted))
+                   *(item.because for item in evaluated if not item.truth)]
+        return Evaluation(truth, "; ".join(because),
+                          tuple(fact for item in evaluated for fact in item.consulted))
 
     def __str__(self) -> str:
         return f"on at least {self.count} of {name_list(self.nodes)}: {self.part}"
@@ -303,7 +311,7 @@ class Agree:
     probe: str
     field: str
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         fact = Fact(self.probe, self.field)
         found = {each: fact.seen(snapshot, each) for each in self.nodes}
         known = {each: value for each, value in found.items() if not isinstance(value, Absent | Gone)}
@@ -311,11 +319,12 @@ class Agree:
         if len(set(map(str, known.values()))) > 1:
             each_value = (f"{each}: {in_words(value)}" for each, value in known.items())
             values = ", ".join(grouped(each_value, known))
-            return Judgement(False, f"{self.probe}.{self.field} differs: {values}", consulted)
+            return Evaluation(False, f"{self.probe}.{self.field} differs: {values}", consulted)
         if len(known) < len(found):
             silent = (f"{each}: {self.probe}: {value}" for each, value in found.items() if each not in known)
-            return Judgement(None, "; ".join(grouped(silent, found)), consulted)
-        return Judgement(True, f"{self.probe}.{self.field} is the same on {name_list(self.nodes)}", consulted)
+            return Evaluation(None, "; ".join(grouped(silent, found)), consulted)
+        return Evaluation(True, f"{self.probe}.{self.field} is the same on {name_list(self.nodes)}",
+                          consulted)
 
     def __str__(self) -> str:
         return f"{self.probe}.{self.field} is the same on {name_list(self.nodes)}"
@@ -323,13 +332,13 @@ class Agree:
 
 def holders(predicate: Predicate, snapshot: Snapshot, nodes: Iterable[str]) -> tuple[str, ...]:
     """The nodes on which the predicate holds."""
-    return tuple(node for node in nodes if predicate.judge(snapshot, node).truth is True)
+    return tuple(node for node in nodes if evaluate(predicate, snapshot, node).truth is True)
 
 
-def first_known(predicate: Predicate, snapshot: Snapshot, nodes: tuple[str, ...]) -> Judgement:
+def first_known(predicate: Predicate, snapshot: Snapshot, nodes: tuple[str, ...]) -> Evaluation:
     """The judgement of the first node on which it is known, else that of the first node."""
-    judged = [predicate.judge(snapshot, each) for each in nodes]
-    return next((each for each in judged if each.truth is not None), judged[0])
+    evaluated = [evaluate(predicate, snapshot, each) for each in nodes]
+    return next((each for each in evaluated if each.truth is not None), evaluated[0])
 
 
 @dataclass(frozen=True, slots=True)
@@ -339,7 +348,7 @@ class FirstKnown:
     nodes: tuple[str, ...]
     part: Predicate
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         return first_known(self.part, snapshot, self.nodes)
 
     def __str__(self) -> str:

@@ -21,7 +21,7 @@ from fournines.artifacts.pacemaker import Preference as Preference
 from fournines.artifacts.pacemaker import Primitive as Primitive
 from fournines.artifacts.pacemaker import Resources as Resources
 from fournines.artifacts.pacemaker import Restriction as Restriction
-from fournines.blueprint.predicate import Judgement, OnExactly
+from fournines.blueprint.predicate import Evaluation, OnExactly
 from fournines.blueprint.snapshot import Absent, Gone, Snapshot
 from fournines.blueprint.steps import late_start_of
 from fournines.cluster.timers import Timers
@@ -92,22 +92,22 @@ class Runs:
     nodes: tuple[str, ...]
     role: str = ""
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         own = snapshot.value(node, RESOURCES)
         if isinstance(own, Placements):
             truth = own.runs(self.resource, node, self.role)
             said = {True: "runs", False: "does not run", None: "may or may not run the failed resource"}
-            return Judgement(truth, f"{node}: {said[truth]} {self._what}",
-                             ((node, RESOURCES, self._seen(own)),))
+            return Evaluation(truth, f"{node}: {said[truth]} {self._what}",
+                              ((node, RESOURCES, self._seen(own)),))
         consulted = [(node, RESOURCES, str(own))]
         for other in self.nodes:
             view = snapshot.value(other, RESOURCES)
             if other != node and isinstance(view, Placements):
                 consulted.append((other, RESOURCES, self._seen(view)))
                 if view.quorate and node in view.offline:
-                    return Judgement(False, f"{node}: {other} reports it offline", tuple(consulted))
+                    return Evaluation(False, f"{node}: {other} reports it offline", tuple(consulted))
         reason = str(own) if isinstance(own, Absent | Gone) else "no answer"
-        return Judgement(None, f"{node}: {self._what}: {reason}", tuple(consulted))
+        return Evaluation(None, f"{node}: {self._what}: {reason}", tuple(consulted))
 
     def _seen(self, view: Placements) -> str:
         return ", ".join(f"{each.node} {each.role}{' failed' if each.failed else ''}" for each in view.placed

@@ -176,7 +176,7 @@ class SharedVolume:
 
     def free(self, nodes: tuple[str, ...]) -> Predicate:
         """Only fencing prevents two writers, so every node must report that it has not mounted it."""
-        return All((self.has_data, OnEvery(nodes, Fact(DISKS, f"{self.name}.mounted", wanted=False))))
+        return All((self.has_data, OnEvery(nodes, Fact(DISKS, f"{self.name}.mounted", desired=False))))
 
     def carries(self, group: str) -> Resources:
         """None are needed: the group mounts it."""

@@ -19,7 +19,7 @@ from fournines.cli import (
     check,
     credentials,
     drill,
-    drill_judge,
+    drill_reevaluate,
     fence,
     init,
     lab,
@@ -47,7 +47,7 @@ app.add_typer(ceph.app, name="ceph")
 app.add_typer(lab.app, name="lab")
 lab_faults.add_to(lab.app)
 app.add_typer(drill.app, name="drill")
-drill_judge.add_to(drill.app)
+drill_reevaluate.add_to(drill.app)
 app.add_typer(fence.app, name="fence")
 app.add_typer(recover.app, name="recover")
 report.add_to(app)

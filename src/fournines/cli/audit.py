@@ -81,7 +81,7 @@ def audit(
     `fournines audit /etc --fix` · `fournines audit --explain HAP005`
     """
     from fournines.audit.baseline import with_baseline
-    from fournines.audit.evaluate import judge
+    from fournines.audit.evaluate import evaluate
     from fournines.report.audit.findings_view import show_audit, summary
     from fournines.report.console import plain_screen
 
@@ -104,7 +104,7 @@ def audit(
                               formats=_formats(format_of or ()))
         if timing:
             return _recovery_times(cloud, as_json, verbose)
-        found = with_baseline(judge(cloud), known)
+        found = with_baseline(evaluate(cloud), known)
     if sarif is not None:
         from fournines.report.audit.sarif import sarif_of
 

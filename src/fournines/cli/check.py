@@ -29,9 +29,9 @@ def add_to(app: typer.Typer) -> None:
     app.command()(render)
 
 
-def show_version(wanted: bool) -> None:
+def show_version(desired: bool) -> None:
     """For ``--version``."""
-    if wanted:
+    if desired:
         from fournines import __version__
 
         print(__version__)

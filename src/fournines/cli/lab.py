@@ -166,11 +166,11 @@ def down(file: MaybeFile = None) -> int:
 
     Example: `fournines lab down`
     """
-    from fournines.lab.paths import Places
+    from fournines.lab.paths import Paths
     from fournines.lab.teardown import take_down
 
     for name in labs_of(file):
-        take_down(name, Places(), _show_progress)
+        take_down(name, Paths(), _show_progress)
     return 0
 
 

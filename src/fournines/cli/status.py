@@ -146,8 +146,8 @@ def verify(file: MaybeFile = None,
     checked = inspecting.verify(open_cluster(file), wait_s=wait_s(), via=via, ssh_config=ssh_config,
                                 on_wait=_on_wait)
     if as_json or output is Format.JSON:
-        print(json.dumps([{"invariant": item.invariant.name, "holds": item.judgement.truth,
-                           "severity": item.invariant.severity, "because": item.judgement.because,
+        print(json.dumps([{"invariant": item.invariant.name, "holds": item.evaluation.truth,
+                           "severity": item.invariant.severity, "because": item.evaluation.because,
                            "remedy": item.remedy} for item in checked], indent=1))
     else:
         from fournines.report.cluster.tables import show_checked

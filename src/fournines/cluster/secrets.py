@@ -123,25 +123,25 @@ def generate(need: SecretNeed) -> str:
 
 def _outdated(needs: Iterable[SecretNeed], held: Held) -> list[SecretNeed]:
     """The TLS certificates that are missing or are for other names."""
-    wanted = [need for need in needs if need.kind is SecretKind.TLS_CERTIFICATE]
-    if not wanted:
+    desired = [need for need in needs if need.kind is SecretKind.TLS_CERTIFICATE]
+    if not desired:
         return []
     from fournines.cluster.tls import authority
 
-    return [need for need in wanted if need.name not in held
+    return [need for need in desired if need.name not in held
             or (held[need.name][0] is need.kind
                 and not authority.names_exactly(held[need.name][1], need.names))]
 
 
 def _with_issued(needs: Iterable[SecretNeed], held: Held) -> Held:
     """``held`` with a new key and certificate for each need."""
-    wanted = list(needs)
-    if not wanted:
+    desired = list(needs)
+    if not desired:
         return held
     from fournines.cluster.tls import authority
 
     return {**held, **{need.name: (need.kind, authority.issue(held[TLS_AUTHORITY][1], need.subject,
-                                                              need.names)) for need in wanted}}
+                                                              need.names)) for need in desired}}
 
 
 class SecretStore:
@@ -177,24 +177,24 @@ class SecretStore:
         Raises ``SecretsError`` if a secret is stored as another kind or was never given, or if the store
         cannot be read or written."""
         asked = {need.name: need for need in needs}
-        wanted = {name: need.kind for name, need in asked.items()}
-        told = {name: (kind, (given or {})[name]) for name, kind in wanted.items()
+        desired = {name: need.kind for name, need in asked.items()}
+        told = {name: (kind, (given or {})[name]) for name, kind in desired.items()
                 if kind is SecretKind.GIVEN and name in (given or {})}
         news = {name: value for name, value in told.items() if self._held.get(name) != value}
-        if news or wanted.keys() - self._held.keys() or _outdated(asked.values(), self._held):
+        if news or desired.keys() - self._held.keys() or _outdated(asked.values(), self._held):
             with _locked(self._path):
                 held = {**self._stored(), **told}
-                missing = {name: kind for name, kind in wanted.items() if name not in held}
+                missing = {name: kind for name, kind in desired.items() if name not in held}
                 _refuse_ungiven([name for name, kind in missing.items() if kind is SecretKind.GIVEN])
                 held |= {name: (kind, generate(asked[name])) for name, kind in missing.items()
                          if kind is not SecretKind.TLS_CERTIFICATE}
                 self._store(_with_issued(_outdated(asked.values(), held), held))
-        for name, kind in wanted.items():
+        for name, kind in desired.items():
             if self._held[name][0] is not kind:
                 raise SecretsError(f"the secret {name} is stored as {self._held[name][0].value}, "
                                    f"but {kind.value} is needed",
                                    hint="another version of Fournines wrote the store: use that one")
-        return {name: self._held[name][1] for name in wanted}
+        return {name: self._held[name][1] for name in desired}
 
     def get(self, name: str) -> str | None:
         """The value of a stored secret, or None. Creates nothing."""

@@ -20,15 +20,15 @@ Described: TypeAlias = Mapping[str, object]
 _KIND = re.compile(r"(literal|tuple)\[")   # how pydantic names the members of a union
 _OTHER_SCALARS = ((("int",), "int_type"), (("bool",), "bool_type"))   # the error for str is enough
 
-_WANTED = {
+_DESIRED = {
     "string_type": "write text",
     "bool_type": "write true or false",
     "int_type": "write a whole number",
     "int_from_float": "write a whole number",
     "float_type": "write a number",
 }
-_WANTED_LIST = {"list_type", "tuple_type", "set_type", "frozen_set_type"}
-_WANTED_SETTINGS = {"dict_type", "model_type", "model_attributes_type", "dataclass_type", "mapping_type"}
+_DESIRED_LIST = {"list_type", "tuple_type", "set_type", "frozen_set_type"}
+_DESIRED_SETTINGS = {"dict_type", "model_type", "model_attributes_type", "dataclass_type", "mapping_type"}
 _UNKNOWN_SETTING = {"extra_forbidden", "unexpected_keyword_argument"}
 _MISSING_SETTING = {"missing", "missing_argument", "missing_keyword_only_argument"}
 _LIMITS = {
@@ -113,11 +113,11 @@ def _wrong(error: ErrorDetails, described: Described) -> Wrong:
         return Wrong(what, proposal(value if isinstance(value, str) else "", choices))
     if kind == "string_type" and isinstance(value, int | float) and not isinstance(value, bool):
         return Wrong(f"is the number {value}", f'write it in quotes: "{value}"')
-    if kind in _WANTED_SETTINGS:
+    if kind in _DESIRED_SETTINGS:
         known = settings_of(described)
         return Wrong(what, f"write settings under it: {', '.join(known)}" if known else
                      "write NAME: VALUE under it")
-    if kind in _WANTED_LIST:
+    if kind in _DESIRED_LIST:
         return Wrong(what, f"write a list, such as [{value}]" if isinstance(value, str) else
                      "write a list: each entry on a line of its own after a dash")
     if kind in _LIMITS:
@@ -125,7 +125,7 @@ def _wrong(error: ErrorDetails, described: Described) -> Wrong:
         return Wrong(what if kind != "too_short" else "has too few entries",
                      instead.format(error.get("ctx", {}).get(limit, "")))
     fallback = described.get("description")
-    return Wrong(what, _WANTED.get(kind) or f"write a valid value. {fallback or ''}".strip())
+    return Wrong(what, _DESIRED.get(kind) or f"write a valid value. {fallback or ''}".strip())
 
 
 def thing(path: Path, data: Data) -> str:

@@ -9,7 +9,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Generic, TypeVar
 
-from fournines.blueprint.predicate import Judgement
+from fournines.blueprint.predicate import Evaluation, evaluate
 from fournines.blueprint.requests import (
     Failed,
     InstallPackages,
@@ -116,10 +116,10 @@ class Acting:
                           hint="bring the node back, then apply again; a step does not run on unknown state")
         if step.only_if is None:
             return
-        guard = step.only_if.judge(snapshot, decision.node)
-        if guard.truth is not True:
-            raise Refused(f"refused: the precondition {not_true(guard)}\n"
-                          f"expected: {step.only_if}\nfound: {guard.because}", hint=step.refusal)
+        precondition = evaluate(step.only_if, snapshot, decision.node)
+        if precondition.truth is not True:
+            raise Refused(f"refused: the precondition {not_true(precondition)}\n"
+                          f"expected: {step.only_if}\nfound: {precondition.because}", hint=step.refusal)
 
     async def settle(self, step: Step, node: str) -> None:
         """Before the next node of a rolling step, wait for its precondition.
@@ -135,7 +135,7 @@ class Acting:
         if step.until is None:
             return False
         snapshot = await self._observe(consulted((step.until.holds,), node, self._blueprint.nodes))
-        return step.until.holds.judge(snapshot, node).truth is True
+        return evaluate(step.until.holds, snapshot, node).truth is True
 
     async def _observe(self, pairs: frozenset[Asked], retry: tuple[str, ...] = ()) -> Snapshot:
         """Run the probes, and retry those in ``retry`` if they get no answer.
@@ -197,8 +197,8 @@ class Acting:
     async def _wait(self, step: Step, node: str, gate: Gate, movement: Movement | None = None) -> None:
         pairs = consulted((gate.holds,), node, self._blueprint.nodes)
 
-        async def poll() -> Judgement:
-            return gate.holds.judge(await self._observe(pairs), node)
+        async def poll() -> Evaluation:
+            return evaluate(gate.holds, await self._observe(pairs), node)
 
         def progress(last_seen: str, elapsed_s: float) -> None:
             self._tell(ActionWaiting(step.name, node, waiting_for, last_seen, elapsed_s, gate.timeout_s))

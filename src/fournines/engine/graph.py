@@ -22,7 +22,7 @@ def levels(needs: Mapping[str, Collection[str]]) -> tuple[tuple[str, ...], ...]:
     waiting = dict(needs)
     depth = 0
     while waiting:
-        ready = [name for name, wanted in waiting.items() if all(need in level for need in wanted)]
+        ready = [name for name, desired in waiting.items() if all(need in level for need in desired)]
         if not ready:
             raise Cycle(_cycle(waiting))
         level.update(dict.fromkeys(ready, depth))
@@ -59,9 +59,9 @@ def starts(needs: Mapping[str, Collection[str]], among: Iterable[str]) -> tuple[
 
 def _cycle(needs: Mapping[str, Collection[str]]) -> tuple[str, ...]:
     """Find one cycle among names that each need another of them."""
-    name = next((name for name, wanted in needs.items() if any(need in needs for need in wanted)), None)
+    name = next((name for name, desired in needs.items() if any(need in needs for need in desired)), None)
     if name is None:
-        missing = sorted({need for wanted in needs.values() for need in wanted} - set(needs))
+        missing = sorted({need for desired in needs.values() for need in desired} - set(needs))
         raise KeyError(f"needed but not there: {', '.join(missing)}")
     walked: list[str] = []
     while name not in walked:

@@ -29,7 +29,7 @@ class Words:
     """An action's fields of the same names, without probe names and digests."""
 
     reason: str
-    guard: str = ""
+    precondition: str = ""
     gate: str = ""
 
 
@@ -44,7 +44,7 @@ class Action:
     does: tuple[str, ...]
     """One line per request."""
     changes: tuple[FileChange, ...] = ()
-    guard: str = ""
+    precondition: str = ""
     """The precondition and its current state, if there is one."""
     gate: str = ""
     """The condition to wait for afterwards, if there is one."""

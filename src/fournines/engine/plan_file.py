@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Iterable
 from dataclasses import asdict, dataclass
+from itertools import permutations
 from pathlib import Path
 
 from fournines.durable import write_durably
@@ -24,7 +26,13 @@ class SavedPlan:
 
 def as_data(plan: Plan) -> dict[str, object]:
     """Plain data, as saved and as shown by ``plan --json``."""
-    return {"format": FORMAT, **asdict(plan)}
+    return {"format": FORMAT, **asdict(plan, dict_factory=_with_both_keys)}
+
+
+def _with_both_keys(fields: Iterable[tuple[str, object]]) -> dict[str, object]:
+    """``guard`` is the released key of ``precondition``. A plan is read with either."""
+    data = dict(fields)
+    return data | {twin: data[key] for key, twin in permutations(("guard", "precondition")) if key in data}
 
 
 def save(plan: Plan, cluster_file: Path, path: Path) -> None:
@@ -42,7 +50,7 @@ def load(path: Path) -> SavedPlan:
     from pydantic import TypeAdapter, ValidationError  # only a saved plan needs it
 
     try:
-        data = json.loads(path.read_bytes())
+        data = json.loads(path.read_bytes(), object_pairs_hook=_with_both_keys)
         if not isinstance(data, dict) or data.pop("format", None) != FORMAT:
             raise ValueError(f"not a plan of format {FORMAT}")
         cluster_file = Path(str(data.pop("cluster_file", "")))

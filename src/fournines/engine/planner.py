@@ -24,7 +24,7 @@ from fournines.engine.steps.decide import (
     DecisionKind,
     decide,
     drift,
-    guard_now,
+    precondition_now,
     still_needed,
 )
 from fournines.engine.steps.desired_state import file_state
@@ -97,8 +97,8 @@ def _planned(blueprint: Blueprint, step: Step, decisions: Sequence[Decision], sn
     since = " of the last progress" if step.until and step.until.meter else ""
     within = f" (within {step.until.timeout_s:g} s{since})" if step.until else ""
     gate = f"{step.until.holds}{within}" if step.until else ""
-    wanted = Words("", wording.condition(step.only_if) if step.only_if else "",
-                   wording.condition(step.until.holds) + within if step.until else "")
+    desired = Words("", wording.condition(step.only_if) if step.only_if else "",
+                    wording.condition(step.until.holds) + within if step.until else "")
     for decision in decisions:
         node = decision.node
         if decision.verdict is not DecisionKind.ACT or _is_skipped(blueprint, snapshot, step, node):
@@ -109,25 +109,25 @@ def _planned(blueprint: Blueprint, step: Step, decisions: Sequence[Decision], sn
             step.name, node, mask(decision.because),
             (*first, *(mask(request.describe()) for request in requests if not _is_bookkeeping(request))),
             changes=_changes(blueprint, requests, snapshot, node, diff_of),
-            guard=mask(guard_now(step.only_if, snapshot, node)) if step.only_if else "",
-            gate=gate, words=_words(step, decision, wanted, wording, mask)))
+            precondition=mask(precondition_now(step.only_if, snapshot, node)) if step.only_if else "",
+            gate=gate, words=_words(step, decision, desired, wording, mask)))
     if step.on is not On.ROLLING or not any(action.node in blueprint.computes for action in actions):
         return PlannedStep(step.name, step.on, step.why, tuple(actions))
     actions.sort(key=lambda action: action.node in blueprint.computes)
     return PlannedStep(step.name, step.on, step.why, tuple(actions), _batch(blueprint, step))
 
 
-def _words(step: Step, decision: Decision, wanted: Words, wording: Wording, mask: Mask) -> Words:
-    """``wanted`` has the step's conditions, which are the same for every node."""
-    node, guard = decision.node, wanted.guard
+def _words(step: Step, decision: Decision, desired: Words, wording: Wording, mask: Mask) -> Words:
+    """``desired`` has the step's conditions, which are the same for every node."""
+    node, precondition = decision.node, desired.precondition
     reason = mask(decision.because).removeprefix(f"{node}: ")   # masking is slow, and this text is cached
     if step.unless is not None and wording.is_raw(reason):
         again = CHECKED_AGAIN if reason.endswith(CHECKED_AGAIN) else ""
         reason = mask(wording.found(step.unless, node)) + again
     if step.only_if is not None:
-        guard += " (holds)" if wording.holds(step.only_if, node) else \
+        precondition += " (holds)" if wording.holds(step.only_if, node) else \
             f" (not yet: {wording.found(step.only_if, node)})"
-    return Words(reason, mask(guard), mask(wanted.gate))
+    return Words(reason, mask(precondition), mask(desired.gate))
 
 
 def _is_skipped(blueprint: Blueprint, snapshot: Snapshot, step: Step, node: str) -> bool:
@@ -150,12 +150,12 @@ def _is_bookkeeping(request: Request) -> bool:
 
 def _changes(blueprint: Blueprint, requests: Sequence[Request], snapshot: Snapshot, node: str,
              diff_of: _Diff) -> tuple[FileChange, ...]:
-    wanted: dict[str, NodeFile] = {item.path: item for item in blueprint.files[node]}
+    desired: dict[str, NodeFile] = {item.path: item for item in blueprint.files[node]}
     changes = []
     for request in requests:
         if not isinstance(request, WriteFile | MakeDirectory) or _is_bookkeeping(request):
             continue
-        secret = request.path in wanted and wanted[request.path].secret
+        secret = request.path in desired and desired[request.path].secret
         diff = diff_of(node, request) if isinstance(request, WriteFile) and not secret else ""
         seen = file_state(snapshot, node, request.path)
         changes.append(FileChange(request.path, drift(request, snapshot, node), diff, secret,

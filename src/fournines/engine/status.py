@@ -9,7 +9,7 @@ from enum import StrEnum
 
 from fournines.blueprint.contribution import Members, SelfTest, Singleton, StorageReport
 from fournines.blueprint.drained import drained_nodes
-from fournines.blueprint.predicate import holders
+from fournines.blueprint.predicate import evaluate, holders
 from fournines.blueprint.snapshot import Snapshot
 from fournines.cluster.topology import Cluster
 from fournines.engine.compile import Blueprint
@@ -161,11 +161,11 @@ def status(cluster: Cluster, blueprint: Blueprint, snapshot: Snapshot) -> Status
 
 
 def _worst_first(checked: Iterable[Checked]) -> list[Checked]:
-    return sorted(checked, key=lambda item: (False, None, True).index(item.judgement.truth))
+    return sorted(checked, key=lambda item: (False, None, True).index(item.evaluation.truth))
 
 
 def _condition(name: str, item: Checked) -> Condition:
-    return Condition(name, item.judgement.truth, "" if item.judgement.truth else item.judgement.because)
+    return Condition(name, item.evaluation.truth, "" if item.evaluation.truth else item.evaluation.because)
 
 
 def _services(checked: Sequence[Checked]) -> tuple[Condition, ...]:
@@ -177,7 +177,7 @@ def _services(checked: Sequence[Checked]) -> tuple[Condition, ...]:
 
 def _unmet(checked: Sequence[Checked], *, required: bool) -> tuple[Condition, ...]:
     return tuple(_condition(item.invariant.name, item) for item in _worst_first(checked)
-                 if not item.judgement.truth and (item.invariant.severity is Severity.ERROR) is required)
+                 if not item.evaluation.truth and (item.invariant.severity is Severity.ERROR) is required)
 
 
 def _self_test(self_test: SelfTest, snapshot: Snapshot) -> SelfTestStatus:
@@ -190,17 +190,19 @@ def _self_test(self_test: SelfTest, snapshot: Snapshot) -> SelfTestStatus:
 
 
 def _singleton(singleton: Singleton, snapshot: Snapshot) -> SingletonStatus:
-    unknown = [node for node in singleton.candidates if singleton.holder.judge(snapshot, node).truth is None]
+    unknown = [node
+               for node in singleton.candidates if evaluate(singleton.holder, snapshot, node).truth is None]
     return SingletonStatus(singleton.name, holders(singleton.holder, snapshot, singleton.candidates),
                            tuple(unknown))
 
 
 def _members(item: Members, snapshot: Snapshot) -> MembersStatus:
-    judged = {node: item.healthy.judge(snapshot, node) for node in item.nodes}
+    evaluated = {node: evaluate(item.healthy, snapshot, node) for node in item.nodes}
     if item.works is not None:   # the health check's reason is the more basic one
-        judged |= {node: item.works.judge(snapshot, node) for node in item.nodes if judged[node].truth}
-    healthy = tuple(node for node, judgement in judged.items() if judgement.truth)
-    unhealthy = {node: judgement.because for node, judgement in judged.items() if not judgement.truth}
+        evaluated |= {node: evaluate(item.works, snapshot, node)
+                      for node in item.nodes if evaluated[node].truth}
+    healthy = tuple(node for node, evaluation in evaluated.items() if evaluation.truth)
+    unhealthy = {node: evaluation.because for node, evaluation in evaluated.items() if not evaluation.truth}
     return MembersStatus(item.layer, healthy, unhealthy, item.needs)
 
 

@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.drained import drained_nodes
 from fournines.blueprint.node_names import name_list
-from fournines.blueprint.predicate import Judgement
+from fournines.blueprint.predicate import Evaluation, evaluate
 from fournines.blueprint.snapshot import Snapshot
 from fournines.engine.compile import Blueprint
 from fournines.engine.observe import consulted
@@ -18,9 +18,9 @@ UNKNOWN = "cannot be known"
 """The start of the summary of an unknown invariant. Recorded drills contain it, so it must not change."""
 
 
-def not_true(judgement: Judgement) -> str:
+def not_true(evaluation: Evaluation) -> str:
     """The words for a judgement that is false or unknown."""
-    return "does not hold" if judgement.truth is False else UNKNOWN
+    return "does not hold" if evaluation.truth is False else UNKNOWN
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,7 +28,7 @@ class Checked:
     """An invariant and its result."""
 
     invariant: Invariant
-    judgement: Judgement
+    evaluation: Evaluation
     gone: tuple[str, ...] = ()
     """If the result is unknown: the unreachable nodes that the invariant depends on."""
 
@@ -43,22 +43,22 @@ class Checked:
     @property
     def finding(self) -> Finding | None:
         """The failure or the unknown result, or None if the invariant holds."""
-        if self.judgement.truth:
+        if self.evaluation.truth:
             return None
-        return Finding(self.invariant.severity, f"{not_true(self.judgement)}: {self.invariant.name}",
-                       remedy=self.remedy, detail=self.judgement.because)
+        return Finding(self.invariant.severity, f"{not_true(self.evaluation)}: {self.invariant.name}",
+                       remedy=self.remedy, detail=self.evaluation.because)
 
 
 def verify_one(invariant: Invariant, snapshot: Snapshot) -> Checked:
     """Evaluate one invariant. It is about the cluster, so it gets no node."""
-    judgement = invariant.holds.judge(snapshot, "")
-    if invariant.needs_all and not judgement.truth and (drained := drained_nodes(snapshot)):
+    evaluation = evaluate(invariant.holds, snapshot, "")
+    if invariant.needs_all and not evaluation.truth and (drained := drained_nodes(snapshot)):
         invariant = replace(invariant, severity=Severity.WARNING,
                             remedy=f"this is expected until {name_list(drained)} is resumed")
-    if judgement.truth is not None:
-        return Checked(invariant, judgement)
+    if evaluation.truth is not None:
+        return Checked(invariant, evaluation)
     about = {node for node, _ in consulted([invariant.holds], "", (*snapshot.values, *snapshot.gone))}
-    return Checked(invariant, judgement, tuple(node for node in snapshot.gone if node in about))
+    return Checked(invariant, evaluation, tuple(node for node in snapshot.gone if node in about))
 
 
 def verify(blueprint: Blueprint, snapshot: Snapshot) -> tuple[Checked, ...]:
@@ -72,13 +72,13 @@ def missing(checked: Sequence[Checked]) -> tuple[str, ...]:
                  if item.finding is not None and item.finding.severity is Severity.ERROR)
 
 
-def first_missing(checked: Sequence[Checked]) -> Judgement:
+def first_missing(checked: Sequence[Checked]) -> Evaluation:
     """True if all required invariants hold. Otherwise false, naming the first and counting the rest."""
     wrong = missing(checked)
     if not wrong:
-        return Judgement(True, "every invariant holds")
+        return Evaluation(True, "every invariant holds")
     more = f", and {len(wrong) - 1} more" if len(wrong) > 1 else ""
-    return Judgement(False, f"{wrong[0]}{more}")
+    return Evaluation(False, f"{wrong[0]}{more}")
 
 
 def exit_code(checked: Sequence[Checked]) -> int:

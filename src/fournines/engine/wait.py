@@ -7,7 +7,7 @@ import math
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
 from contextlib import asynccontextmanager, suppress
 
-from fournines.blueprint.predicate import Judgement
+from fournines.blueprint.predicate import Evaluation
 from fournines.blueprint.steps import Meter, Remaining
 from fournines.engine.observe import observe
 from fournines.errors import GateTimeout, Interrupted
@@ -71,10 +71,10 @@ async def metering(meters: Callable[[], Iterable[Meter]], nodes: Mapping[str, No
         await asyncio.wait([reading])
 
 
-async def wait_until(look: Callable[[], Awaitable[Judgement]], waiting_for: str, timeout_s: float, *,
+async def wait_until(poll: Callable[[], Awaitable[Evaluation]], waiting_for: str, timeout_s: float, *,
                      progress: Progress | None = None, stop: asyncio.Event | None = None,
-                     movement: Movement | None = None) -> Judgement:
-    """Call ``look`` until its judgement is true.
+                     movement: Movement | None = None) -> Evaluation:
+    """Call ``poll`` until its judgement is true.
 
     ``progress`` gets each new reason, with the seconds elapsed. Raises ``GateTimeout`` with the last reason,
     or ``Interrupted`` once ``stop`` is set. The timeout counts from the last progress in ``movement``.
@@ -84,11 +84,11 @@ async def wait_until(look: Callable[[], Awaitable[Judgement]], waiting_for: str,
     pause_s, last_seen, moved = FIRST_PAUSE_S, "", movement or Movement()
     while True:
         polled = clock()
-        judgement = await _poll_once(look, max(began, moved.last_at) + timeout_s)
+        evaluation = await _poll_once(poll, max(began, moved.last_at) + timeout_s)
         rest_s = min(REST * (clock() - polled), LATER * (clock() - began))
-        if judgement is not None and judgement.truth:
-            return judgement
-        seen = "; ".join(filter(None, (moved.left, judgement.because))) if judgement else last_seen
+        if evaluation is not None and evaluation.truth:
+            return evaluation
+        seen = "; ".join(filter(None, (moved.left, evaluation.because))) if evaluation else last_seen
         if seen != last_seen:
             last_seen = seen
             if progress is not None:
@@ -102,11 +102,11 @@ async def wait_until(look: Callable[[], Awaitable[Judgement]], waiting_for: str,
         pause_s = min(pause_s * 1.5, LONGEST_PAUSE_S)
 
 
-async def _poll_once(look: Callable[[], Awaitable[Judgement]], deadline: float) -> Judgement | None:
+async def _poll_once(poll: Callable[[], Awaitable[Evaluation]], deadline: float) -> Evaluation | None:
     """Poll once. Return None if the deadline passes first."""
     try:
         async with asyncio.timeout_at(deadline):
-            return await look()
+            return await poll()
     except TimeoutError:
         return None
 

@@ -6,7 +6,7 @@ import asyncio
 from collections.abc import Mapping, Set
 from contextlib import suppress
 
-from fournines.blueprint.predicate import Judgement
+from fournines.blueprint.predicate import Evaluation
 from fournines.blueprint.snapshot import Skipped, Snapshot
 from fournines.blueprint.steps import Meter
 from fournines.engine.compile import Blueprint
@@ -36,7 +36,7 @@ async def check(blueprint: Blueprint, nodes: Mapping[str, Node], within_s: float
         results = verify(blueprint, Snapshot(snapshot.values, {**snapshot.gone, **skipped}))
         return tuple(item for item in results if not _unknown_without(item, without))
 
-    async def poll() -> Judgement:
+    async def poll() -> Evaluation:
         nonlocal checked
         # All probes at once can saturate a small node. Those that time out are then asked by themselves.
         checked = evaluate(await observe_twice(probed, blueprint.probes, paced=paced))
@@ -44,7 +44,7 @@ async def check(blueprint: Blueprint, nodes: Mapping[str, Node], within_s: float
 
     def meters() -> list[Meter]:
         return [item.invariant.meter for item in checked or ()
-                if metered and item.invariant.meter and not item.judgement.truth]
+                if metered and item.invariant.meter and not item.evaluation.truth]
 
     if within_s:
         with suppress(GateTimeout):
@@ -58,5 +58,5 @@ async def check(blueprint: Blueprint, nodes: Mapping[str, Node], within_s: float
 
 def _unknown_without(item: Checked, without: Set[str]) -> bool:
     """Whether the invariant is unknown because it reads a skipped node, and no other that is unreachable."""
-    return (item.judgement.truth is None and set(item.gone) <= without
-            and any(node in without for node, _, _ in item.judgement.consulted))
+    return (item.evaluation.truth is None and set(item.gone) <= without
+            and any(node in without for node, _, _ in item.evaluation.consulted))

@@ -129,11 +129,11 @@ def _provider_network(deployment: Deployment, cloud: Variables, entry: Variable,
                       interfaces: dict[str, str]) -> None:
     keys = inside(entry)
     network = Variables({**cloud.defined, **keys}, cloud.used)
-    look = network.peek()
-    kind, name, queue = look.text("type"), look.text("net_name"), _NETWORKS.get(look.text("ip_from_q"))
+    peeked = network.peek()
+    kind, name, queue = peeked.text("type"), peeked.text("net_name"), _NETWORKS.get(peeked.text("ip_from_q"))
     source = "network_interface" if "network_interface" in keys else "host_bind_override"
-    if not queue and (kind not in ("flat", "vlan") or look.text(source) in ("", *interfaces.values())):
-        name = name or look.text("ip_from_q") or look.text("container_bridge")
+    if not queue and (kind not in ("flat", "vlan") or peeked.text(source) in ("", *interfaces.values())):
+        name = name or peeked.text("ip_from_q") or peeked.text("container_bridge")
         remedy = "it has no network_interface of its own; add it under provider_networks of layer ovn"
         deployment.note(Topic.FEATURES, entry.place, f"provider network {name}",
                         remedy if kind in ("flat", "vlan") else "")

@@ -53,35 +53,35 @@ def check_followable(cluster: Cluster, layout: Layout, nodes: Sequence[Node],
     if layout.networks != segments(cluster) or Fabric(cluster, layout.cabled).changed_networks():
         raise LabError(f"lab {cluster.name} was created for other networks than the file has now",
                        hint=_REBUILD)
-    wanted = {address: node.name for node in nodes for address in _addresses(node).values()}
+    desired = {address: node.name for node in nodes for address in _addresses(node).values()}
     for name, made in layout.machines.items():
-        taken = [address for address in made.addresses.values() if address in wanted]
-        if taken and name not in wanted.values() and machine(name).power is not Power.OFF:
-            raise LabError(f"{wanted[taken[0]]} cannot get {taken[0]}, because {name} is running with it",
+        taken = [address for address in made.addresses.values() if address in desired]
+        if taken and name not in desired.values() and machine(name).power is not Power.OFF:
+            raise LabError(f"{desired[taken[0]]} cannot get {taken[0]}, because {name} is running with it",
                            hint=f"fournines lab power {name} off")
 
 
-def check_sufficient(cluster: Cluster, layout: Layout, wanted: Mapping[str, Made], *, bare: bool) -> None:
+def check_sufficient(cluster: Cluster, layout: Layout, desired: Mapping[str, Made], *, bare: bool) -> None:
     """An existing lab may have more than is needed, but not less."""
     if bare and not layout.bare:
         raise LabError(f"lab {cluster.name} was created without --bare, so its packages are installed",
                        hint=_REBUILD)
     there = layout.machines
-    lacking = [name for name, made in wanted.items() if name in there
+    lacking = [name for name, made in desired.items() if name in there
                and ((made.driver is not Driver.NSPAWN and there[name].driver is Driver.NSPAWN)
                     or set(made.disks) - set(there[name].disks))]
     if lacking:
         raise LabError(f"lab {cluster.name} lacks the kernels or disks that are now needed on "
                        f"{', '.join(lacking)}", hint=_REBUILD)
-    if rewired := [name for name, made in wanted.items() if name in there
+    if rewired := [name for name, made in desired.items() if name in there
                    and there[name].driver is Driver.QEMU and there[name].interfaces != made.interfaces]:
         raise LabError(f"the virtual machine of {', '.join(rewired)} has other interfaces than the file",
                        hint=_REBUILD)
 
 
-def check_bootable(cluster: Cluster, wanted: Mapping[str, Made], image: Path) -> None:
+def check_bootable(cluster: Cluster, desired: Mapping[str, Made], image: Path) -> None:
     """Only a lab that began with a virtual machine has an image with a kernel."""
-    if any(made.driver is Driver.QEMU for made in wanted.values()) and not program_in(image).root.exists():
+    if any(made.driver is Driver.QEMU for made in desired.values()) and not program_in(image).root.exists():
         raise LabError(f"lab {cluster.name} was created without virtual machines, and now needs one",
                        hint=_REBUILD)
 

@@ -17,7 +17,7 @@ from fournines.durable import write_durably
 from fournines.errors import LabError
 from fournines.lab.image import rootfs
 from fournines.lab.network.bridges import Fabric
-from fournines.lab.paths import Places
+from fournines.lab.paths import Paths
 
 # Runs in a mount namespace of its own. The lab has no name server, and the lab host's is out of reach.
 _WITH_HOSTS = ('mount --bind "$1" /etc/hosts && '
@@ -37,9 +37,9 @@ def client_hosts(cluster: Cluster) -> str:
     return f"{rootfs.hosts(cluster)}{vips}127.0.1.1 {socket.gethostname()}\n"
 
 
-def write_client_hosts(cluster: Cluster, places: Places) -> Path:
+def write_client_hosts(cluster: Cluster, paths: Paths) -> Path:
     """Bring the lab's hosts file for clients up to date. Raises ``LabError`` if the lab is not up."""
-    lab = places.lab(cluster.name)
+    lab = paths.lab(cluster.name)
     if os.geteuid() != 0:
         raise LabError("entering a lab's network needs root", hint="run it again with sudo")
     if not (lab.state.exists() and Fabric(cluster).exists):
@@ -52,9 +52,9 @@ def write_client_hosts(cluster: Cluster, places: Places) -> Path:
     return lab.hosts
 
 
-def client_argv(cluster: Cluster, argv: Sequence[str], places: Places | None = None) -> tuple[str, ...]:
+def client_argv(cluster: Cluster, argv: Sequence[str], paths: Paths | None = None) -> tuple[str, ...]:
     """The command that runs ``argv`` as a client. Each wrapper execs the next, so the PID stays the same."""
-    hosts = write_client_hosts(cluster, places or Places())
+    hosts = write_client_hosts(cluster, paths or Paths())
     return Fabric(cluster).inside(["unshare", "--mount", "--propagation", "slave", "--",
                                    "sh", "-c", _WITH_HOSTS, "fournines lab run", str(hosts), *argv])
 

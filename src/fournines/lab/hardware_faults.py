@@ -8,7 +8,7 @@ from fournines.errors import LabError
 from fournines.lab.drivers.driver import Machine, Power
 from fournines.lab.drivers.qemu import QemuMachine
 from fournines.lab.layout import Driver, Made
-from fournines.lab.paths import NodePlaces
+from fournines.lab.paths import NodePaths
 from fournines.lab.process import run
 
 # It runs in its own session, so that the file system is thawed even if the caller is interrupted.
@@ -23,7 +23,7 @@ class HardwareFaults:
 
     machine: Machine
     made: Made
-    places: NodePlaces
+    paths: NodePaths
 
     def stall(self, mount: str, seconds: float) -> None:
         """Block all writes to a mounted volume, and return when they resume."""
@@ -49,7 +49,7 @@ class HardwareFaults:
         if disk.shared:
             raise LabError(f"{path} is shared with the other nodes, so it cannot be replaced on one",
                            hint="swap it with another volume instead")
-        with self.places.data(number).open("wb") as file:
+        with self.paths.data(number).open("wb") as file:
             file.truncate(disk.size_mib << 20)
 
     def swap_disks(self, path: str, other: str) -> None:
@@ -60,7 +60,7 @@ class HardwareFaults:
             self._demand_off()
             self._virtual().swap_disks(path, other)
             return
-        one, two = (self.places.data(self._unplugged(each)) for each in (path, other))
+        one, two = (self.paths.data(self._unplugged(each)) for each in (path, other))
         aside = one.rename(one.with_suffix(".swapped"))
         two.rename(one)
         aside.rename(two)

@@ -10,35 +10,35 @@ from fournines.lab import keys
 from fournines.lab.drivers import qemu, qemu_disks, shared_disk, uml_disk
 from fournines.lab.image import builder, rootfs
 from fournines.lab.layout import Driver, Layout
-from fournines.lab.paths import LabPlaces, NodePlaces
+from fournines.lab.paths import LabPaths, NodePaths
 
 
-def install(cluster: Cluster, node: Node, layout: Layout, images: Path, lab: LabPlaces) -> None:
+def install(cluster: Cluster, node: Node, layout: Layout, images: Path, lab: LabPaths) -> None:
     """Replace whatever the powered-off machine had. Shared disks keep their data, as a storage array does."""
-    places, made = lab.node(node.name), layout.machines[node.name]
-    places.directory.mkdir(parents=True, exist_ok=True)
-    _wipe(places, [places.data(number) for number, disk in enumerate(made.disks) if disk.shared])
+    paths, made = lab.node(node.name), layout.machines[node.name]
+    paths.directory.mkdir(parents=True, exist_ok=True)
+    _wipe(paths, [paths.data(number) for number, disk in enumerate(made.disks) if disk.shared])
     private, public = keys.make_pair(f"root@{node.name}")
     image = builder.root_of(images / layout.image)
     files = (*rootfs.trust(image, lab.bmc.authority.read_bytes()),
              *rootfs.own_files(cluster, node, login_key=lab.public_key.read_bytes(), host_private=private,
                                host_public=public))
     if made.driver is Driver.UML:
-        uml_disk.prepare(places, files, made.disks)
+        uml_disk.prepare(paths, files, made.disks)
     elif made.driver is Driver.QEMU:
-        qemu_disks.prepare(places, image, (*files, *qemu.own_files(layout.lab, node.name, made.interfaces)),
+        qemu_disks.prepare(paths, image, (*files, *qemu.own_files(layout.lab, node.name, made.interfaces)),
                            made.disks)
     else:
-        rootfs.write(places, files)
+        rootfs.write(paths, files)
     installed = {name: lab.node(name) for name in layout.machines if lab.node(name).directory.exists()}
     shared_disk.prepare(installed, {name: each.disks for name, each in layout.machines.items()})
     keys.remember_host(lab.known_hosts, node, public)
 
 
-def _wipe(places: NodePlaces, shared: list[Path]) -> None:
+def _wipe(paths: NodePaths, shared: list[Path]) -> None:
     """The console log and the state of the links stay, because they are not on the machine's disks."""
-    for entry in places.directory.iterdir():
+    for entry in paths.directory.iterdir():
         if entry.is_dir():
             shutil.rmtree(entry)
-        elif entry not in (places.console, places.state, *shared):
+        elif entry not in (paths.console, paths.state, *shared):
             entry.unlink()

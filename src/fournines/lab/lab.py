@@ -32,7 +32,7 @@ from fournines.lab.image.virtual import virtual_recipe
 from fournines.lab.install import install
 from fournines.lab.layout import Driver, Layout, Made, machines_of, read_layout, write_layout
 from fournines.lab.network.bridges import Fabric, client_address, segments
-from fournines.lab.paths import Places
+from fournines.lab.paths import Paths
 from fournines.lab.process import run
 from fournines.lab.requirements import demand, refuse_site_networks
 from fournines.layers.membership import fencing
@@ -81,11 +81,11 @@ class LabStatus:
 class Lab:
     """The lab of one cluster, which has the cluster's name. Nothing is created before ``up``."""
 
-    def __init__(self, cluster: Cluster, *, places: Places | None = None,
+    def __init__(self, cluster: Cluster, *, paths: Paths | None = None,
                  progress: Progress = silently) -> None:
         self._cluster = cluster
-        self._roots = places or Places()
-        self._places = self._roots.lab(cluster.name)
+        self._roots = paths or Paths()
+        self._paths = self._roots.lab(cluster.name)
         self._progress = progress
 
     @property
@@ -94,22 +94,22 @@ class Lab:
 
     @property
     def fabric(self) -> Fabric:
-        layout = read_layout(self._places.state)
+        layout = read_layout(self._paths.state)
         return Fabric(self._cluster, layout.cabled if layout else ())
 
     @property
     def ssh_config(self) -> Path:
         """For ``ssh -F``: sets the lab's key, its known hosts and the proxy into its network."""
-        return self._places.ssh_config
+        return self._paths.ssh_config
 
     @property
     def known_hosts(self) -> Path:
-        return self._places.known_hosts
+        return self._paths.known_hosts
 
     @property
     def key(self) -> Path:
         """The private key for root on every node."""
-        return self._places.key
+        return self._paths.key
 
     @property
     def machines(self) -> tuple[Machine, ...]:
@@ -117,7 +117,7 @@ class Lab:
         followed a change of the file."""
         layout = self._layout()
         changes.check_followed(self._cluster, layout)
-        return tuple(layout.machine(node.name, self._roots.images, self._places)
+        return tuple(layout.machine(node.name, self._roots.images, self._paths)
                      for node in self._cluster.nodes)
 
     @property
@@ -130,7 +130,7 @@ class Lab:
         """The service through which fence agents power the machines. It speaks IPMI if an agent does."""
         address = client_address(self._cluster, self._cluster.networks["management"])
         helpers = self._cluster.platform.distribution.fence_agents
-        return Bmc(self._roots, self._places, address, speaks_ipmi=any(
+        return Bmc(self._roots, self._paths, address, speaks_ipmi=any(
             "ipmitool" in helpers.get(each.agent, ()) for each in fencing.entries(self._cluster)))
 
     def machine(self, name: str) -> Machine:
@@ -139,11 +139,11 @@ class Lab:
         if name not in layout.machines:
             raise LabError(f"lab {self.name} has no machine {name}",
                            hint=f"it has: {', '.join(layout.machines)}")
-        return layout.machine(name, self._roots.images, self._places)
+        return layout.machine(name, self._roots.images, self._paths)
 
     def faults(self, name: str) -> HardwareFaults:
         """Injects faults into a machine's disks, clock and network."""
-        return HardwareFaults(self.machine(name), self._layout().machines[name], self._places.node(name))
+        return HardwareFaults(self.machine(name), self._layout().machines[name], self._paths.node(name))
 
     def make_image(self, hardware: Mapping[str, Hardware] = MappingProxyType({}), *,
                    bare: bool = False) -> Path:
@@ -163,19 +163,19 @@ class Lab:
         nodes only a base system and a local package repository.
         """
         refuse_site_networks(self._cluster)
-        wanted = self._needed_machines(hardware, own_kernel=own_kernel)
+        desired = self._needed_machines(hardware, own_kernel=own_kernel)
         with teardown.alone(self.name, self._roots):
-            fresh = not self._places.state.exists()
+            fresh = not self._paths.state.exists()
             started: list[Machine] = []
             try:
                 if fresh:
-                    self._prepare(wanted, bare)
+                    self._prepare(desired, bare)
                 else:
-                    changes.check_sufficient(self._cluster, self._layout(), wanted, bare=bare)
+                    changes.check_sufficient(self._cluster, self._layout(), desired, bare=bare)
                     self._check_followable(self._cluster.nodes)
                 self.fabric.create()
                 self._readdress(timeout_s)
-                self._add(wanted)
+                self._add(desired)
                 self.bmc.start()
                 self._boot(self.machines, started, timeout_s)
             except BaseException:
@@ -193,11 +193,11 @@ class Lab:
         if not changes.added(self._cluster, self._layout()):
             return
         refuse_site_networks(self._cluster)
-        wanted = self._needed_machines(hardware)
+        desired = self._needed_machines(hardware)
         with teardown.alone(self.name, self._roots):
             added = changes.added(self._cluster, self._layout())
             self._check_followable(added)
-            self._add(wanted)
+            self._add(desired)
             self._boot([self.machine(node.name) for node in added], [], BOOT_TIMEOUT_S)
 
     def reinstall(self, names: Sequence[str], timeout_s: float = BOOT_TIMEOUT_S) -> None:
@@ -234,14 +234,14 @@ class Lab:
                 self.machine(name).power_off()
                 self._record(layout.with_machines({other: made for other, made in layout.machines.items()
                                                    if other != name}))
-                keys.forget_host(self._places.known_hosts, name)
-                shutil.rmtree(self._places.node(name).directory)
+                keys.forget_host(self._paths.known_hosts, name)
+                shutil.rmtree(self._paths.node(name).directory)
 
     def status(self) -> LabStatus:
         """The current state. Also works for a lab that is not up."""
         clients = {network.name: str(client_address(self._cluster, network))
                    for network in self._cluster.networks.values()}
-        up = self._places.state.exists()
+        up = self._paths.state.exists()
         machines = [self.machine(name) for name in self._layout().machines] if up else []
         return LabStatus(self.name, up, self._layout().image if up else "", self.fabric.namespace, clients,
                          tuple(self._status_of(machine) for machine in machines),
@@ -264,28 +264,28 @@ class Lab:
     def _needed_machines(self, hardware: Mapping[str, Hardware], *,
                          own_kernel: bool = False) -> Mapping[str, Made]:
         """The machines that the cluster needs. Raises ``LabUnavailable`` if this host cannot run them."""
-        wanted = machines_of(self._cluster, hardware, own_kernel=own_kernel)
-        drivers = {made.driver for made in wanted.values()}
+        desired = machines_of(self._cluster, hardware, own_kernel=own_kernel)
+        drivers = {made.driver for made in desired.values()}
         if Driver.UML in drivers and "firewall" in self._cluster.layers:
             raise LabError("the kernel of the lab's User-Mode Linux machines cannot run the layer firewall",
                            hint="use a copy of the cluster file without that layer")
         demand(own_kernel=bool(drivers - {Driver.NSPAWN}),
-               shared_disks=any(disk.shared for made in wanted.values() for disk in made.disks))
-        return wanted
+               shared_disks=any(disk.shared for made in desired.values() for disk in made.disks))
+        return desired
 
-    def _bootable(self, wanted: Mapping[str, Made], bare: bool) -> tuple[Path, str]:
+    def _bootable(self, desired: Mapping[str, Made], bare: bool) -> tuple[Path, str]:
         """The image, and the name of its UML system."""
         distro = self._cluster.platform.distro
         recipe = recipe_for(distro, archives(distro.codename), self._cluster.layers,
                             on_demand_packages(self._cluster))
         if bare:
             recipe = bare_recipe(recipe, distro)
-        virtual = any(made.driver is Driver.QEMU for made in wanted.values())
+        virtual = any(made.driver is Driver.QEMU for made in desired.values())
         made = builder.ensure(self._roots.images, virtual_recipe(recipe) if virtual else recipe,
                               self._progress, self._images_in_use(), self._cluster.wheels.index)
         if virtual:
             qemu_program.ensure(made, self._progress)
-        return made, self._system(made, wanted.values())
+        return made, self._system(made, desired.values())
 
     def _system(self, image: Path, machines: Collection[Made]) -> str:
         """The name of the image's UML system. Empty if no machine needs it."""
@@ -295,32 +295,32 @@ class Lab:
         mirrors = [archive for archive in archives(codename) if archive.suite == codename]
         return uml_disk.ensure(image, mirrors, self._progress).name
 
-    def _prepare(self, wanted: Mapping[str, Made], bare: bool) -> None:
+    def _prepare(self, desired: Mapping[str, Made], bare: bool) -> None:
         """Write the keys and each node's files. The state file comes last and marks them complete."""
-        made, system = self._bootable(wanted, bare)
-        shutil.rmtree(self._places.nodes, ignore_errors=True)
-        self._places.known_hosts.unlink(missing_ok=True)
+        made, system = self._bootable(desired, bare)
+        shutil.rmtree(self._paths.nodes, ignore_errors=True)
+        self._paths.known_hosts.unlink(missing_ok=True)
         self.bmc.prepare()
-        keys.write_login_key(self._places.key, f"fournines lab {self.name}")
-        layout = Layout(self.name, made.name, system, segments(self._cluster), wanted, bare)
+        keys.write_login_key(self._paths.key, f"fournines lab {self.name}")
+        layout = Layout(self.name, made.name, system, segments(self._cluster), desired, bare)
         for node in self._cluster.nodes:
-            if wanted[node.name].driver is Driver.QEMU:
+            if desired[node.name].driver is Driver.QEMU:
                 self._progress(Event(node.name, "writing its system disk"))
-            install(self._cluster, node, layout, self._roots.images, self._places)
+            install(self._cluster, node, layout, self._roots.images, self._paths)
         self._record(layout)
 
-    def _add(self, wanted: Mapping[str, Made]) -> None:
+    def _add(self, desired: Mapping[str, Made]) -> None:
         """Install a machine for each node that has none."""
         layout = self._layout()
         if not (added := changes.added(self._cluster, layout)):
             return
-        changes.check_bootable(self._cluster, wanted, self._roots.images / layout.image)
-        layout = layout.with_machines({**wanted, **layout.machines})   # those that left come last
+        changes.check_bootable(self._cluster, desired, self._roots.images / layout.image)
+        layout = layout.with_machines({**desired, **layout.machines})   # those that left come last
         layout = replace(layout, system=layout.system or self._system(self._roots.images / layout.image,
                                                                       layout.machines.values()))
         for node in added:
             self._progress(Event(node.name, "creating its machine"))
-            install(self._cluster, node, layout, self._roots.images, self._places)
+            install(self._cluster, node, layout, self._roots.images, self._paths)
         self._record(layout)
 
     def _await_fencing(self, lost: Sequence[Machine]) -> None:
@@ -338,7 +338,7 @@ class Lab:
 
     def _install(self, node: Node) -> None:
         layout = changes.with_addresses_of(self._cluster, self._layout(), node)
-        install(self._cluster, node, layout, self._roots.images, self._places)
+        install(self._cluster, node, layout, self._roots.images, self._paths)
         self._record(layout)
 
     def _readdress(self, timeout_s: float) -> None:
@@ -351,17 +351,17 @@ class Lab:
             run(machine.enter_argv(["tee", f"/{rootfs.INTERFACES}"]), timeout_s=timeout_s,
                 stdin=rootfs.interfaces(self._cluster, node))
             machine.shut_down(timeout_s)
-            keys.remember_host(self._places.known_hosts, node)
+            keys.remember_host(self._paths.known_hosts, node)
             self._record(changes.with_addresses_of(self._cluster, self._layout(), node))
 
     def _record(self, layout: Layout) -> None:
         """Store the layout. A running BMC is restarted, because it reads the layout once."""
-        if layout == read_layout(self._places.state):
+        if layout == read_layout(self._paths.state):
             return
         addresses = {name: made.addresses["management"] for name, made in layout.machines.items()}
-        config = keys.ssh_config(addresses, self.fabric.path, self._places.key, self._places.known_hosts)
-        write_durably(self._places.ssh_config, config.encode(), 0o644)
-        write_layout(self._places.state, layout)
+        config = keys.ssh_config(addresses, self.fabric.path, self._paths.key, self._paths.known_hosts)
+        write_durably(self._paths.ssh_config, config.encode(), 0o644)
+        write_layout(self._paths.state, layout)
         if self.bmc.running:
             self.bmc.stop()
             self.bmc.start()
@@ -389,7 +389,7 @@ class Lab:
 
     def _layout(self) -> Layout:
         """The lab's machines, which may differ from the file's nodes."""
-        layout = read_layout(self._places.state)
+        layout = read_layout(self._paths.state)
         if layout is None:
             raise LabError(f"lab {self.name} is not up", hint="fournines lab up CLUSTER_FILE")
         return layout

@@ -22,7 +22,7 @@ from fournines.lab.drivers.uml import UmlMachine
 from fournines.lab.image import builder, rootfs
 from fournines.lab.network.bridges import LabLinks
 from fournines.lab.network.ports import has_bonds_or_vlans
-from fournines.lab.paths import LabPlaces
+from fournines.lab.paths import LabPaths
 
 _NOT_IN_UML = frozenset({"kvm", "openvswitch", "sd_mod"})   # kernel modules
 
@@ -82,21 +82,21 @@ class Layout:
             slots.pop()
         return replace(self, machines=machines, slots=tuple(slots))
 
-    def machine(self, name: str, images: Path, places: LabPlaces) -> Machine:
+    def machine(self, name: str, images: Path, paths: LabPaths) -> Machine:
         """Raises ``KeyError`` for an unknown name."""
         made = self.machines[name]
         lab_links = LabLinks(self.lab, self.cabled, self.networks)
         if made.driver is Driver.NSPAWN:
-            on_reboot = (sys.executable, "-m", "fournines.lab.reboot", str(images), str(places.directory),
+            on_reboot = (sys.executable, "-m", "fournines.lab.reboot", str(images), str(paths.directory),
                          name)
-            return NspawnMachine(self.lab, name, made.interfaces, places.node(name), lab_links,
+            return NspawnMachine(self.lab, name, made.interfaces, paths.node(name), lab_links,
                                  builder.root_of(images / self.image), made.disks, on_reboot)
         if made.driver is Driver.QEMU:
-            return QemuMachine(self.lab, name, made.interfaces, places, lab_links, images / self.image,
+            return QemuMachine(self.lab, name, made.interfaces, paths, lab_links, images / self.image,
                                made.disks)
         system = images / self.image / self.system
-        return UmlMachine(self.lab, name, made.interfaces, places, lab_links, uml_disk.kernel_of(system),
-                          uml_disk.disks_of(places.node(name), system, made.disks))
+        return UmlMachine(self.lab, name, made.interfaces, paths, lab_links, uml_disk.kernel_of(system),
+                          uml_disk.disks_of(paths.node(name), system, made.disks))
 
 
 def choose(hardware: Hardware | None, *, own_kernel: bool = False, bonds_or_vlans: bool = False) -> Driver:

@@ -18,7 +18,7 @@ from pathlib import Path
 
 
 @dataclass(frozen=True, slots=True)
-class NodePlaces:
+class NodePaths:
     """The paths in one node's directory."""
 
     directory: Path
@@ -85,7 +85,7 @@ class NodePlaces:
 
 
 @dataclass(frozen=True, slots=True)
-class BmcPlaces:
+class BmcPaths:
     """The paths in the BMC's directory."""
 
     directory: Path
@@ -132,7 +132,7 @@ class BmcPlaces:
 
 
 @dataclass(frozen=True, slots=True)
-class LabPlaces:
+class LabPaths:
     """The paths in one lab's directory."""
 
     directory: Path
@@ -164,19 +164,19 @@ class LabPlaces:
         return self.directory / "hosts"
 
     @property
-    def bmc(self) -> BmcPlaces:
-        return BmcPlaces(self.directory / "bmc")
+    def bmc(self) -> BmcPaths:
+        return BmcPaths(self.directory / "bmc")
 
     @property
     def nodes(self) -> Path:
         return self.directory / "nodes"
 
-    def node(self, name: str) -> NodePlaces:
-        return NodePlaces(self.nodes / name)
+    def node(self, name: str) -> NodePaths:
+        return NodePaths(self.nodes / name)
 
 
 @dataclass(frozen=True, slots=True)
-class Places:
+class Paths:
     """The root directories. Tests use others."""
 
     images: Path = Path("/var/cache/fournines/images")
@@ -192,5 +192,5 @@ class Places:
         """Images of programs that run beside a lab, such as Tempest."""
         return self.images.with_name("tools")
 
-    def lab(self, name: str) -> LabPlaces:
-        return LabPlaces(self.labs / name)
+    def lab(self, name: str) -> LabPaths:
+        return LabPaths(self.labs / name)

@@ -11,15 +11,15 @@ from pathlib import Path
 from fournines.errors import FourninesError
 from fournines.lab.drivers.nspawn import NspawnMachine
 from fournines.lab.layout import read_layout
-from fournines.lab.paths import LabPlaces
+from fournines.lab.paths import LabPaths
 
 
 def main(images: str, directory: str, node: str) -> None:
     """Does nothing if the lab or the machine has been removed meanwhile."""
-    places = LabPlaces(Path(directory))
-    layout = read_layout(places.state)
+    paths = LabPaths(Path(directory))
+    layout = read_layout(paths.state)
     if layout is not None and node in layout.machines:
-        machine = layout.machine(node, Path(images), places)
+        machine = layout.machine(node, Path(images), paths)
         assert isinstance(machine, NspawnMachine)
         machine.finish_reboot()
 

@@ -15,10 +15,10 @@ from fournines.lab.bmc import control as bmc
 from fournines.lab.drivers.nspawn import NspawnMachine
 from fournines.lab.events import Event, Progress, silently
 from fournines.lab.network.bridges import LabLinks
-from fournines.lab.paths import Places
+from fournines.lab.paths import Paths
 
 
-def take_down(name: str, everywhere: Places, progress: Progress = silently) -> None:
+def take_down(name: str, everywhere: Paths, progress: Progress = silently) -> None:
     """Power off and remove processes, mounts, network, control groups and disks. The image stays."""
     if not everywhere.lab(name).directory.exists():
         LabLinks(name, (), ()).remove()
@@ -27,21 +27,21 @@ def take_down(name: str, everywhere: Places, progress: Progress = silently) -> N
         remove(name, everywhere, progress)
 
 
-def remove(name: str, everywhere: Places, progress: Progress) -> None:
+def remove(name: str, everywhere: Paths, progress: Progress) -> None:
     """Like ``take_down``, for a caller that already holds the lab's lock."""
-    places, lab_links = everywhere.lab(name), LabLinks(name, (), ())
-    bmc.stop(places.bmc)   # first, so that it cannot power a machine on again
-    if places.nodes.is_dir():
-        for entry in sorted(places.nodes.iterdir()):
+    paths, lab_links = everywhere.lab(name), LabLinks(name, (), ())
+    bmc.stop(paths.bmc)   # first, so that it cannot power a machine on again
+    if paths.nodes.is_dir():
+        for entry in sorted(paths.nodes.iterdir()):
             progress(Event(entry.name, "power off"))
             # Powering off is the same for every driver.
-            NspawnMachine(name, entry.name, {}, places.node(entry.name), lab_links, Path()).power_off()
+            NspawnMachine(name, entry.name, {}, paths.node(entry.name), lab_links, Path()).power_off()
     lab_links.remove()
-    shutil.rmtree(places.directory)
+    shutil.rmtree(paths.directory)
 
 
 @contextlib.contextmanager
-def alone(name: str, everywhere: Places) -> Iterator[None]:
+def alone(name: str, everywhere: Paths) -> Iterator[None]:
     """Lock the lab's directory, creating it if needed, against other commands that change the lab."""
     directory = everywhere.lab(name).directory
     everywhere.labs.mkdir(parents=True, exist_ok=True)

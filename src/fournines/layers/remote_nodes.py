@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from fournines.blueprint import drained
-from fournines.blueprint.predicate import Either, Fact, Judgement, Not, Predicate, Surely, Test, first_known
+from fournines.blueprint.predicate import Either, Evaluation, Fact, Not, Predicate, Surely, Test, first_known
 from fournines.blueprint.resources import Clone, Operation, Primitive, Resources, Restriction, operations
 from fournines.blueprint.snapshot import Snapshot
 from fournines.blueprint.steps import Gate, On, Step
@@ -34,8 +34,8 @@ MAY_START_NOVA = ("/bin/sh", "-c",
 MONITOR_S = 3.0
 _CONNECT_S = 15.0   # an attempt to reach a compute that is off delays other recovery by this much
 _RECONNECT_S = 30.0
-GUARD_AGENT, REACH_AGENT, REACH = "fence_compute_guard", "compute-reach", "p_compute_reach"
-_ANSWER_S, _GUARD_S = 2.0, 30.0
+CONDITION_AGENT, REACH_AGENT, REACH = "fence_compute_guard", "compute-reach", "p_compute_reach"
+_ANSWER_S, _CONDITION_S = 2.0, 30.0
 CONNECTED_S = 300.0
 """How long Pacemaker may take to connect to a compute that runs."""
 
@@ -47,18 +47,18 @@ class OfCompute:
     controllers: tuple[str, ...]
     probe: str
     field: str
-    wanted: object = True
+    desired: object = True
     test: Test = Test.EQ
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
-        fact = Fact(self.probe, f"{node}.{self.field}", self.test, self.wanted)
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
+        fact = Fact(self.probe, f"{node}.{self.field}", self.test, self.desired)
         return first_known(fact, snapshot, self.controllers)
 
     def __str__(self) -> str:
-        return str(Fact(self.probe, self.field, self.test, self.wanted))
+        return str(Fact(self.probe, self.field, self.test, self.desired))
 
 
-def guard(level: int) -> str:
+def condition_id(level: int) -> str:
     """The first device of a compute's fencing level. A member runs a device only once for each fencing, so
     levels cannot share one."""
     return f"guard_of_computes_{level}"
@@ -79,10 +79,10 @@ def resources(cluster: Cluster, timers: Timers, levels: Iterable[int] = ()) -> R
          Operation("monitor", MONITOR_S, spec.fence_after_s, on_fail="restart")),
         # One failure moves the connection to the next member. It expires after reconnect_interval.
         meta={"migration-threshold": "1"}) for node in cluster.remote_nodes)
-    guards = tuple(Primitive(guard(level), f"stonith:{GUARD_AGENT}", {
+    conditions = tuple(Primitive(condition_id(level), f"stonith:{CONDITION_AGENT}", {
         "at_most": str(spec.most_lost(len(connections))), "pcmk_host_check": "static-list",
         "pcmk_host_list": " ".join(each.id for each in connections), "pcmk_action_limit": "-1",
-        "pcmk_off_timeout": f"{_GUARD_S:g}s", "pcmk_off_retries": "1"},
+        "pcmk_off_timeout": f"{_CONDITION_S:g}s", "pcmk_off_retries": "1"},
         operations(timers, monitor_s=timers.seconds("pacemaker.fencing_interval")))
         for level in sorted(set(levels)))
     # The node is fenced all the same. By default the failed connection could not even stop before that.
@@ -91,7 +91,7 @@ def resources(cluster: Cluster, timers: Timers, levels: Iterable[int] = ()) -> R
                           (Operation("start", 0, default_s), Operation("stop", 0, default_s)),
                           meta={"requires": "quorum"})
     reach = Primitive(REACH, f"ocf:openstack:{REACH_AGENT}", {}, operations(timers, monitor_s=_ANSWER_S))
-    return Resources((*connections, *guards, instances, reach),
+    return Resources((*connections, *conditions, instances, reach),
                      clones=(Clone(_CLONE, _PRIMITIVE), Clone("cl_compute_reach", REACH)),
                      restrictions=(Restriction("l_on_computes", f"^{_CLONE}$", "remote"),
                                    Restriction("l_on_members", f"!^{_CLONE}$", "cluster")))

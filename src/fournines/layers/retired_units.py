@@ -24,7 +24,7 @@ def retire(layer: str, units: Iterable[str], nodes: tuple[str, ...], needs: tupl
     work = Work()
     for unit in dict.fromkeys(units):
         probe = Probe(f"{layer}.retired {unit}", dict.fromkeys(nodes, UnitFacts((unit,))), parse_running)
-        gone = Fact(probe.name, wanted=())
+        gone = Fact(probe.name, desired=())
         # systemd reports the unit as enabled until it is reloaded.
         requests = (Unit("disable", unit), Unit("daemon-reload"), Unit("stop", unit))
         work += Work((Step(f"{layer}: stop and disable {unit}", On.EACH, dict.fromkeys(nodes, requests),

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from fournines.blueprint.predicate import Judgement
+from fournines.blueprint.predicate import Evaluation
 from fournines.blueprint.snapshot import Snapshot
 
 HYPERVISORS, NETWORK_AGENTS = "api.hypervisors", "api.network_agents"
@@ -21,13 +21,13 @@ class Registered:
     probe: str
     program: str
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         answers = {each: snapshot.value(each, self.probe) for each in self.controllers}
         lists = [answer for answer in answers.values() if isinstance(answer, frozenset)]
         if not lists:
-            return Judgement(None, f"{self.probe}: {next(iter(answers.values()))}")
+            return Evaluation(None, f"{self.probe}: {next(iter(answers.values()))}")
         is_up = any(f"{self.program} {node}" in each for each in lists)
-        return Judgement(is_up, f"{node}: {self.program} is {'' if is_up else 'not '}registered as up")
+        return Evaluation(is_up, f"{node}: {self.program} is {'' if is_up else 'not '}registered as up")
 
     def __str__(self) -> str:
         return f"{self.program} is registered as up"

@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 
 from fournines.blueprint.contribution import Contribution
 from fournines.blueprint.files import NodeDirectory, NodeFile, digest
-from fournines.blueprint.predicate import Fact, Judgement, Predicate
+from fournines.blueprint.predicate import Evaluation, Fact, Predicate, evaluate
 from fournines.blueprint.requests import FileFacts, JsonValue, Request, WriteFile
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
 from fournines.blueprint.steps import Gate, On, Step, restart_of
@@ -260,14 +260,14 @@ def _parse_stamp(reply: JsonValue) -> str:
 class _Loaded:
     layer: str
     probe: str
-    wanted: Mapping[str, str]
+    desired: Mapping[str, str]
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
-        inner = Fact(self.probe, wanted=self.wanted[node]).judge(snapshot, node)
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
+        inner = evaluate(Fact(self.probe, desired=self.desired[node]), snapshot, node)
         if inner.truth is None:
             return inner
         what = "is loaded" if inner.truth else "is new"
-        return Judgement(inner.truth, f"{node}: the certificate {what}", inner.consulted)
+        return Evaluation(inner.truth, f"{node}: the certificate {what}", inner.consulted)
 
     def __str__(self) -> str:
         return "the certificate is loaded"

@@ -64,9 +64,9 @@ class ApiAgent(ServiceAgent):
         identity.validate(self)
         super().validate()
 
-    def well(self, running: dict[str, list[Process]]) -> None:
+    def check_health(self, running: dict[str, list[Process]]) -> None:
         self._versions()
-        if identity.wanted(self) and depth() > 0:
+        if identity.desired(self) and depth() > 0:
             self.deeper()
 
     def _versions(self) -> None:

@@ -26,8 +26,8 @@ class DataAgent(ServiceAgent):
     def monitor(self) -> None:
         running = self._running()
         if directory := self.value("directory"):
-            self._judge(directory, self.seconds("write_within"))
-        self.well(running)
+            self._evaluate(directory, self.seconds("write_within"))
+        self.check_health(running)
 
     def stop(self) -> None:
         """Raise ``Failure`` at once if the monitor declared the disk hung and it still is. Pacemaker gives a
@@ -41,7 +41,7 @@ class DataAgent(ServiceAgent):
     def _writes(self) -> Writes:
         return Writes(place(self.name, "disk"))
 
-    def _judge(self, directory: str, within_s: float) -> None:
+    def _evaluate(self, directory: str, within_s: float) -> None:
         self._writes.begin(directory)
         if self._writes.give_up(directory, within_s):
             raise Failure(ERR_GENERIC, f"the disk of {directory} does not answer: a write has lasted for "

@@ -37,7 +37,7 @@ class Token:
         self.secret, self.project = secret, project
 
 
-def wanted(agent: Agent) -> bool:
+def desired(agent: Agent) -> bool:
     """Whether an account was given."""
     return bool(agent.value("os_username"))
 
@@ -56,7 +56,7 @@ def validate(agent: Agent) -> None:
         raise Failure(ERR_CONFIGURED, "os_password is not accepted, for the cluster's configuration is no "
                                       "place for a secret: write it into a file (mode 0600, root) on each "
                                       "node, name that in os_password_file, and change the password")
-    if not wanted(agent):
+    if not desired(agent):
         return
     missing = [name for name in ("os_password_file", "os_tenant_name") if not agent.value(name)]
     if not keystone(agent):

@@ -54,7 +54,7 @@ class NetworkAgent(ReportingAgent):
             raise Failure(ERR_INSTALLED, f"no configuration file {plugin_config} on this node")
         identity.validate(self)
         if self.value("neutron_url"):
-            if not identity.wanted(self):
+            if not identity.desired(self):
                 raise Failure(ERR_CONFIGURED, "neutron_url is given, but not os_username")
             try:
                 web.split(self.value("neutron_url"))
@@ -62,8 +62,8 @@ class NetworkAgent(ReportingAgent):
                 raise Failure(ERR_CONFIGURED, f"neutron_url: {problem}") from None
         super().validate()
 
-    def well(self, running: dict[str, list[Process]]) -> None:
-        super().well(running)
+    def check_health(self, running: dict[str, list[Process]]) -> None:
+        super().check_health(running)
         if self.value("neutron_url") and depth() > 0:
             self._heard_of()
 

@@ -46,7 +46,7 @@ class ReportingAgent(ServiceAgent):
             raise Failure(ERR_CONFIGURED, f"silent_for is not a time to wait: {self.value('silent_for')}")
         super().validate()
 
-    def well(self, running: dict[str, list[Process]]) -> None:
+    def check_health(self, running: dict[str, list[Process]]) -> None:
         processes = [process for group in running.values() for process in group]
         try:
             moving(Memory(self.name, "moves"), self.movements(processes), self.silence_s)

@@ -45,7 +45,7 @@ class ServiceAgent(Agent):
         """The units with their suffix."""
         return tuple(name if "." in name else f"{name}.service" for name in self.value("unit").split())
 
-    def well(self, running: dict[str, list[Process]]) -> None:
+    def check_health(self, running: dict[str, list[Process]]) -> None:
         """Raise ``Failure`` unless the service is healthy. It gets the processes by unit."""
         raise NotImplementedError
 
@@ -65,11 +65,11 @@ class ServiceAgent(Agent):
             raise Failure(ERR_INSTALLED, f"no systemd unit {' '.join(missing)} on this node")
 
     def monitor(self) -> None:
-        self.well(self._running())
+        self.check_health(self._running())
 
     def start(self) -> None:
         try:
-            self.well(self._running())
+            self.check_health(self._running())
             return
         except Failure:
             pass   # stopped or unhealthy, and Pacemaker wants a healthy service
@@ -81,7 +81,7 @@ class ServiceAgent(Agent):
             try:
                 # fails at first, while the process is still systemd's and has not called exec
                 running = self._running()
-                self.well(running)
+                self.check_health(running)
                 if self.serving(running):
                     return
             except Failure:

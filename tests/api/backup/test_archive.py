@@ -78,10 +78,10 @@ def test_stock_tools_open_and_check_it(path, tool, tmp_path):
 
 def test_any_changed_missing_or_added_byte_is_refused(path, identity):
     good = path.read_bytes()
-    places = [0, 30, 100, 150, 170, 200, *range(1000, len(good), 40_000), len(good) - 17, len(good) - 1]
+    paths = [0, 30, 100, 150, 170, 200, *range(1000, len(good), 40_000), len(good) - 17, len(good) - 1]
     block_ends = range(good.index(b"\n", good.index(b"\n--- ") + 1) + 17, len(good), (64 << 10) + 16)
-    for bad in (*(good[:at] + bytes([good[at] ^ 1]) + good[at + 1:] for at in places),
-                *(good[:at] for at in (*places, *block_ends)), good + b"x"):
+    for bad in (*(good[:at] + bytes([good[at] ^ 1]) + good[at + 1:] for at in paths),
+                *(good[:at] for at in (*paths, *block_ends)), good + b"x"):
         path.write_bytes(bad)
         with pytest.raises(Refused, match="damaged"):
             read_archive(path, identity)

@@ -21,7 +21,7 @@ from fournines.blueprint.requests import Failed, Unit
 from fournines.cluster.file import version_of
 from fournines.cluster.timers import derive
 from fournines.engine.observe import consulted_by
-from fournines.lab.paths import Places
+from fournines.lab.paths import Paths
 from fournines.layers import LAYERS, SPECS
 from fournines.nodes.fake import FakeFile, FakeNode
 from layers.test_departure import blueprint_of, site_of
@@ -36,7 +36,7 @@ def connect(patch: pytest.MonkeyPatch, machines: Machines) -> None:
     folder = machines.file.parent
     patch.setattr("fournines.nodes.pipe.PipeNode", lambda transport: machines.nodes[transport.name])
     patch.setattr("fournines.layers.LAYERS", tuple(map(modelled, LAYERS)))
-    patch.setattr("fournines.api.context.Places", lambda: Places(labs=folder / "labs"))
+    patch.setattr("fournines.api.context.Places", lambda: Paths(labs=folder / "labs"))
     patch.setenv("HOME", str(folder))
     patch.delenv("FOURNINES_IDENTITY", raising=False)
     patch.chdir(folder)

@@ -10,7 +10,7 @@ from pathlib import Path
 from tests.audit.planting import PATHS
 
 from fournines.audit.collect import collect
-from fournines.audit.evaluate import Violation, judge
+from fournines.audit.evaluate import Violation, evaluate
 
 _CHOICE = re.compile(r"<<(.*?)\|\|(.*?)>>", re.DOTALL)
 GITHUB = "https://github.com"
@@ -50,4 +50,4 @@ def audited(texts: Mapping[str, str], folder: Path) -> tuple[Violation, ...]:
         path = folder / ((node or "ctl1") + PATHS[kind])
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(text)
-    return judge(collect([folder])).open
+    return evaluate(collect([folder])).open

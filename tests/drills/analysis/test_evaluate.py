@@ -8,7 +8,7 @@ import pytest
 
 from drills.histories import TIMELINE, probes
 from fournines.blueprint.constraints import Precedence
-from fournines.drills.analysis.evaluate import HEALTHY_AGAIN, judge, took_effect
+from fournines.drills.analysis.evaluate import HEALTHY_AGAIN, evaluate, took_effect
 from fournines.drills.analysis.evidence import Evidence
 from fournines.drills.analysis.predicted_gap import PredictedGap
 from fournines.drills.catalog import DRILLS
@@ -51,7 +51,7 @@ EVIDENCE = Evidence(
 
 
 def verdicts(evidence: Evidence) -> dict[str, bool | None]:
-    found, _, _ = judge(evidence, recover_within_s=5.0, slow_s=1.0, predicted={})
+    found, _, _ = evaluate(evidence, recover_within_s=5.0, slow_s=1.0, predicted={})
     return {item.question: item.truth for item in found}
 
 
@@ -91,8 +91,8 @@ def test_a_gap_below_the_prediction_is_unknown_and_one_above_it_a_warning(predic
                                                                           noticed: list[str]) -> None:
     """The gap is 2 s, and the target 5 s."""
     away = History(tuple(probes(range(100, 121), path=SQL_NEW)))
-    found, (row,), findings = judge(replace(EVIDENCE, history=away), recover_within_s=5.0, slow_s=1.0,
-                                    predicted={SQL_NEW: predicted})
+    found, (row,), findings = evaluate(replace(EVIDENCE, history=away), recover_within_s=5.0, slow_s=1.0,
+                                       predicted={SQL_NEW: predicted})
     recovery = next(item for item in found if item.question == "SQL, new connection recovers within 5 s")
     assert (recovery.truth, row.truth) == (truth, truth)
     assert [finding.where for finding in findings] == noticed
@@ -110,25 +110,25 @@ def test_a_blocked_path_must_stay_up_after_the_undo(again: range, truth: bool) -
 
 def test_an_unconfirmed_fault_is_not_compared_with_predictions() -> None:
     unseen = replace(EVIDENCE, effect=Observation(False, "nobody looked"))
-    found, _, findings = judge(unseen, recover_within_s=5.0, slow_s=1.0,
-                               predicted={SQL_NEW: PredictedGap(4.0, 5.0, "x", "w", "y")})
+    found, _, findings = evaluate(unseen, recover_within_s=5.0, slow_s=1.0,
+                                  predicted={SQL_NEW: PredictedGap(4.0, 5.0, "x", "w", "y")})
     assert findings == []
     assert "the fault is not confirmed: nobody looked" in {item.because for item in found}
 
 
 @pytest.mark.parametrize("group", [BROKERS, COROSYNC])
 def test_every_sampled_quorum_group_has_a_verdict(group: str) -> None:
-    def judged(**views: tuple[View, ...]) -> bool | None:
+    def evaluated(**views: tuple[View, ...]) -> bool | None:
         return verdicts(replace(EVIDENCE, majorities={group: views}))[QUESTIONS[group]]
 
     def alone(name: str) -> tuple[View, ...]:
         return tuple(replace(view, members=frozenset({name})) for view in said(30.0))
 
     assert QUESTIONS[group] not in verdicts(EVIDENCE)
-    assert judged(ctl1=said(30.0), ctl2=said(30.0)) is True
-    assert judged(ctl1=alone("ctl1"), ctl2=alone("ctl2")) is False
-    assert judged(ctl1=(), ctl2=()) is None
-    assert judged(ctl1=said(9.0), ctl2=said(9.0)) is None
+    assert evaluated(ctl1=said(30.0), ctl2=said(30.0)) is True
+    assert evaluated(ctl1=alone("ctl1"), ctl2=alone("ctl2")) is False
+    assert evaluated(ctl1=(), ctl2=()) is None
+    assert evaluated(ctl1=said(9.0), ctl2=said(9.0)) is None
 
 
 def test_pacemaker_actions_are_checked() -> None:

@@ -7,7 +7,7 @@ from collections.abc import Collection
 import pytest
 
 from drills.histories import TIMELINE, probes
-from fournines.drills.analysis.evaluate import judge
+from fournines.drills.analysis.evaluate import evaluate
 from fournines.drills.analysis.evidence import Evidence
 from fournines.drills.analysis.result import Row
 from fournines.drills.catalog import DRILLS
@@ -27,7 +27,7 @@ def row_of_uploads(bad: Collection[int], latency_s: float = 0.3) -> Row:
         samples={}, views={}, views_apart_s=3.0, rows={}, bank={}, traces_before={}, traces_after={},
         faults=(), role="was hit", served=SHOWN, effect=SHOWN, silences=False, healthy_again=True,
         convergence="", finished=True)
-    _, (found,), _ = judge(evidence, recover_within_s=TARGET_S, slow_s=1.0, predicted={})
+    _, (found,), _ = evaluate(evidence, recover_within_s=TARGET_S, slow_s=1.0, predicted={})
     return found
 
 

@@ -14,7 +14,7 @@ from fournines.drills.analysis.result import FAULT, RETURN, Result, result_from_
 from fournines.drills.model.schedule import Window
 from fournines.drills.model.settings import TCP
 from fournines.drills.store.reader import read_result, read_run
-from fournines.drills.store.reevaluate import judged
+from fournines.drills.store.reevaluate import reevaluate
 from fournines.drills.store.writer import OBSERVED, RunFolder
 from report.recorded_runs import KEPT, disturbed, recorded_today
 
@@ -37,7 +37,7 @@ def truths(result: Result) -> tuple[bool | None, ...]:
     pytest.param(Window(22.0, 99.0), ALWAYS, (True, False, False), id="down for good after the undo")])
 def test_a_gap_counts_for_the_time_in_which_it_began(down: Window, busy: Window, expected: tuple[bool, ...],
                                                      tmp_path: Path) -> None:
-    result = judged(disturbed(tmp_path, TCP, down, busy))
+    result = reevaluate(disturbed(tmp_path, TCP, down, busy))
     assert truths(result) == expected
     assert [(*row.truths, row.truth) for row in result.rows if row.path == TCP] == [expected]
 
@@ -47,14 +47,14 @@ def test_a_lost_write_breaks_the_fault_on_any_host(tmp_path: Path) -> None:
     observed = json.loads((folder / OBSERVED).read_text())
     del observed["rows"][0]["has"][0]
     (folder / OBSERVED).write_text(json.dumps(observed))
-    assert truths(judged(folder)) == (False, None, False)
+    assert truths(reevaluate(folder)) == (False, None, False)
 
 
 @pytest.mark.parametrize("healthy", [False, None])
 def test_becoming_healthy_counts_for_the_return(healthy: bool | None, tmp_path: Path) -> None:
     folder, observed = recorded_today(tmp_path)
     RunFolder(folder).write(OBSERVED, replace(observed, healthy_again=healthy).as_data())
-    assert truths(judged(folder)) == (True, healthy, healthy)
+    assert truths(reevaluate(folder)) == (True, healthy, healthy)
 
 
 def rewrite(path: Path, change: Callable[[dict[str, Any]], dict[str, Any]]) -> None:
@@ -69,7 +69,7 @@ def test_two_vip_holders_count_for_their_time(when: Window, expected: tuple[bool
     folder, run = disturbed(tmp_path, TCP, NEVER, ALWAYS), read_run(KEPT)
     rewrite(folder / "samples.jsonl", lambda line: {**line, "held": [run.spec.address]}
             if line["t"] - run.timeline.injected_s in when else line)
-    assert truths(judged(folder)) == expected
+    assert truths(reevaluate(folder)) == expected
 
 
 @pytest.mark.parametrize(("when", "expected"), [(Window(5.0, 15.0), (False, True, False)),
@@ -79,11 +79,11 @@ def test_a_busy_return_excuses_only_its_own_writer_changes(when: Window, expecte
     folder, zero_s = disturbed(tmp_path, TCP, NEVER, Window(16.0, 60.0)), read_run(KEPT).timeline.injected_s
     rewrite(folder / "history.jsonl", lambda line: {**line, "result": f"ctl{2 + int(line['t_sent']) % 2}"}
             if line.get("result") and line["t_sent"] - zero_s in when else line)
-    assert truths(judged(folder)) == expected
+    assert truths(reevaluate(folder)) == expected
 
 
 def test_both_results_are_stored(tmp_path: Path) -> None:
-    result = judged(disturbed(tmp_path, TCP, BOOT, BOOT))
+    result = reevaluate(disturbed(tmp_path, TCP, BOOT, BOOT))
     data = json.loads(json.dumps(result.as_data(), allow_nan=False))
     assert [data[key]["truth"] for key in (FAULT, RETURN, "verdict")] == ["true", "unknown", "unknown"]
     assert [(row[FAULT], row[RETURN]) for row in data["rows"] if row["path"] == TCP] == [("true", "unknown")]

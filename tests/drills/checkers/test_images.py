@@ -16,52 +16,52 @@ UPLOADS = [Operation("I", "upload", number, f"v{number}", due_s, due_s, due_s + 
 STORED = {item.value: StoredImage(1, ImageState.GOOD) for item in UPLOADS}
 
 
-def judged(uploads: Sequence[Operation], stored: Mapping[str, StoredImage]) -> Verdict:
+def evaluated(uploads: Sequence[Operation], stored: Mapping[str, StoredImage]) -> Verdict:
     return images_kept("I", uploads, stored, HEALED_S)
 
 
 def test_all_images_are_intact() -> None:
-    assert judged(UPLOADS, STORED).truth is True
+    assert evaluated(UPLOADS, STORED).truth is True
 
 
 @pytest.mark.parametrize("left", [StoredImage(0, ImageState.MISSING), StoredImage(1, ImageState.CORRUPT),
                                   StoredImage(2, ImageState.GOOD)])
 def test_a_missing_corrupt_or_duplicate_image(left: StoredImage) -> None:
-    assert judged(UPLOADS, {**STORED, "v1": left}).truth is False
+    assert evaluated(UPLOADS, {**STORED, "v1": left}).truth is False
 
 
 def test_a_corrupt_first_download_is_a_failure() -> None:
     wrong = [replace(UPLOADS[0], result="other bytes"), *UPLOADS[1:]]
-    assert judged(wrong, STORED).truth is False
+    assert evaluated(wrong, STORED).truth is False
 
 
 def test_an_unacknowledged_upload_may_be_missing() -> None:
     doubtful = [replace(UPLOADS[0], outcome=Outcome.UNKNOWN, result=""), *UPLOADS[1:]]
-    assert judged(doubtful, {**STORED, "v0": StoredImage(0, ImageState.MISSING)}).truth is True
+    assert evaluated(doubtful, {**STORED, "v0": StoredImage(0, ImageState.MISSING)}).truth is True
 
 
 def test_an_unread_image_is_unknown() -> None:
-    assert judged(UPLOADS, {**STORED, "v1": StoredImage(0, ImageState.UNREAD)}).truth is None
-    assert judged(UPLOADS, {}).truth is None
-    assert judged([replace(item, outcome=Outcome.FAIL) for item in UPLOADS], {}).truth is None
+    assert evaluated(UPLOADS, {**STORED, "v1": StoredImage(0, ImageState.UNREAD)}).truth is None
+    assert evaluated(UPLOADS, {}).truth is None
+    assert evaluated([replace(item, outcome=Outcome.FAIL) for item in UPLOADS], {}).truth is None
 
 
 @pytest.mark.parametrize("outcome", [Outcome.FAIL, Outcome.UNKNOWN])
 def test_uploads_must_work_again(outcome: Outcome) -> None:
-    found = judged([*UPLOADS[:2], replace(UPLOADS[2], outcome=outcome)], STORED)
+    found = evaluated([*UPLOADS[:2], replace(UPLOADS[2], outcome=outcome)], STORED)
     assert (found.truth, found.because) == (
         False, "no upload after the undo was acknowledged")
 
 
 def test_no_upload_after_the_fault_is_unknown() -> None:
-    found = judged(UPLOADS[:2], STORED)
+    found = evaluated(UPLOADS[:2], STORED)
     assert (found.truth, found.because) == (None, "nothing was uploaded after the undo")
 
 
 def test_an_image_that_was_not_readable_at_once_must_exist_at_the_end() -> None:
     late = [UPLOADS[0], replace(UPLOADS[1], error="status 404", result=NOT_AT_ONCE), UPLOADS[2]]
-    there = judged(late, STORED)
+    there = evaluated(late, STORED)
     assert (there.truth, there.evidence) == (True, ("v1 was not readable at once, and is there at the end",))
-    gone = judged(late, {**STORED, "v1": StoredImage(0, ImageState.MISSING)})
+    gone = evaluated(late, {**STORED, "v1": StoredImage(0, ImageState.MISSING)})
     assert (gone.truth, gone.evidence) == (
         False, ("v1 was not readable at once, and is not there at the end",))

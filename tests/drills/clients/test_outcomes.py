@@ -49,4 +49,4 @@ def test_http_without_an_answer(error: HttpError, outcome: Outcome) -> None:
     (201, OK), (200, UNKNOWN), (300, UNKNOWN), (401, FAIL), (404, FAIL), (503, FAIL), (500, UNKNOWN),
     (502, UNKNOWN), (504, UNKNOWN)])
 def test_http_status(status: int, outcome: Outcome) -> None:
-    assert of_http_status(status, wanted=201) is outcome
+    assert of_http_status(status, desired=201) is outcome

@@ -23,7 +23,7 @@ from fournines.drills.observe.host_cpu import (
     watching_cpus,
 )
 from fournines.drills.store.reader import read_run
-from fournines.drills.store.reevaluate import judged
+from fournines.drills.store.reevaluate import reevaluate
 from fournines.drills.store.writer import OBSERVED, SPEC, RunFolder
 from report.recorded_runs import KEPT, host_busy_in, recorded_today
 
@@ -54,7 +54,7 @@ async def test_only_a_lab_host_is_sampled(monkeypatch: pytest.MonkeyPatch) -> No
     assert (list(of_lab), list(of_hosts)) == (taken, [])
 
 
-def judged_on(folder: Path, target_s: float, *, busy: Window) -> Result:
+def evaluated_on(folder: Path, target_s: float, *, busy: Window) -> Result:
     """Evaluate the recorded run, whose gaps are at most 3.4 s, on a host that is half idle except in ``busy``
     (seconds from the fault).
     """
@@ -63,7 +63,7 @@ def judged_on(folder: Path, target_s: float, *, busy: Window) -> Result:
     spec["cluster"]["recovery"]["recover_within_s"] = target_s
     (copy / SPEC).write_text(json.dumps(spec))
     RunFolder(copy).write(OBSERVED, replace(observed, cpu_load=host_busy_in(busy)).as_data())
-    return judged(copy)
+    return reevaluate(copy)
 
 
 def test_only_the_saturated_seconds_of_a_window_count() -> None:
@@ -75,7 +75,7 @@ def test_only_the_saturated_seconds_of_a_window_count() -> None:
 
 
 def test_a_long_gap_on_a_saturated_host_is_unknown(tmp_path: Path) -> None:
-    result = judged_on(tmp_path, 1.5, busy=Window(0.0, 40.0))
+    result = evaluated_on(tmp_path, 1.5, busy=Window(0.0, 40.0))
     assert result.verdict.truth is None
     standing = [item for item in result.verdicts if item.question.startswith(f"{SQL_STANDING} recovers")]
     assert [item.truth for item in standing] == [None, None]
@@ -83,27 +83,27 @@ def test_a_long_gap_on_a_saturated_host_is_unknown(tmp_path: Path) -> None:
 
 
 def test_a_lost_write_on_a_saturated_host_is_a_failure(tmp_path: Path) -> None:
-    folder = judged_on(tmp_path, 1.5, busy=Window(-10.0, 60.0)).folder
+    folder = evaluated_on(tmp_path, 1.5, busy=Window(-10.0, 60.0)).folder
     observed = json.loads((folder / OBSERVED).read_text())
     for member in observed["rows"]:
         del member["has"][:10]
     (folder / OBSERVED).write_text(json.dumps(observed))
-    assert judged(folder).verdict.truth is False
+    assert reevaluate(folder).verdict.truth is False
 
 
 def test_a_path_that_never_answers_again_on_a_saturated_host_is_a_failure(tmp_path: Path) -> None:
-    folder = judged_on(tmp_path, 1.5, busy=Window(-10.0, 60.0)).folder
+    folder = evaluated_on(tmp_path, 1.5, busy=Window(-10.0, 60.0)).folder
     history, fault_s = RunFolder(folder).history, read_run(KEPT).timeline.injected_s
     events = [json.loads(line) for line in history.read_text().splitlines()]
     for event in events:
         if event["event"] == "ok" and event["path"] == TCP and event["t_intended"] > fault_s:
             event["event"] = "fail"
     history.write_text("".join(f"{json.dumps(event)}\n" for event in events))
-    assert [row.path for row in judged(folder).rows if row.truth is False] == [TCP]
+    assert [row.path for row in reevaluate(folder).rows if row.truth is False] == [TCP]
 
 
 def test_a_later_gap_with_idle_cpu_still_fails_the_drill(tmp_path: Path) -> None:
-    result = judged_on(tmp_path, 1.5, busy=Window(0.0, 10.0))
+    result = evaluated_on(tmp_path, 1.5, busy=Window(0.0, 10.0))
     assert result.verdict.truth is False
     (finding,) = [item for item in result.findings if item.summary == OVERLOADED]
     assert finding.detail.split("; ") == [
@@ -117,4 +117,4 @@ def test_a_later_gap_with_idle_cpu_still_fails_the_drill(tmp_path: Path) -> None
 @pytest.mark.parametrize(("target_s", "busy"), [(5.0, Window(0.0, 10.0)), (1.5, Window(10.0, 18.0))],
                          ids=["no gap was too long", "it was busy at another time"])
 def test_no_warning_unless_a_long_gap_was_saturated(target_s: float, busy: Window, tmp_path: Path) -> None:
-    assert OVERLOADED not in [item.summary for item in judged_on(tmp_path, target_s, busy=busy).findings]
+    assert OVERLOADED not in [item.summary for item in evaluated_on(tmp_path, target_s, busy=busy).findings]

@@ -32,7 +32,7 @@ def nodes() -> dict[str, FakeNode]:
 @pytest.fixture
 def find(nodes: dict[str, FakeNode]) -> Find:
     """A role whose holder answers ``yes``, and brokers that are queried through ``erl_call``."""
-    here = Fact(HAPROXY, test=predicate.Test.EQ, wanted="yes")
+    here = Fact(HAPROXY, test=predicate.Test.EQ, desired="yes")
     probes = (Probe(HAPROXY, dict.fromkeys(NODES, UnixAsk("/run/haproxy", b"show")), lambda reply: reply),
               Probe(BROKER, dict.fromkeys(NODES, Run(("erl_call", "-e"), stdin="status")), lambda _: None))
     singletons = (Singleton("database writer", here, NODES),)

@@ -21,7 +21,7 @@ from fournines.drills.observe.environment import Environment, Health
 from fournines.drills.observe.liveness import Work
 from fournines.drills.run.runner import run
 from fournines.drills.store.reader import read_run
-from fournines.drills.store.reevaluate import judged
+from fournines.drills.store.reevaluate import reevaluate
 from fournines.errors import FourninesError
 from fournines.findings import Finding, Severity
 from fournines.nodes.fake import FakeNode
@@ -43,7 +43,7 @@ async def test_a_node_that_the_operation_takes_away_is_excused_and_its_failed_re
         "demo was watched", "TCP connect recovers within 20 s", "nothing else failed",
         "never two owners of 192.0.2.100", "the cluster becomes healthy again", "`sleep 3` succeeds"]
     assert result.verdict.truth is not False, result.verdicts
-    assert judged(result.folder) == result
+    assert reevaluate(result.folder) == result
     page = write_report(read_run(result.folder)).read_text()
     assert "This run injected no fault" in page
     assert "The same failure elsewhere" not in page

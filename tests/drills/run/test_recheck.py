@@ -55,20 +55,20 @@ async def test_every_invariant_can_be_rechecked_alone(env: Environment, world: W
 
 
 async def test_a_new_failure_during_the_wait_is_found(env: Environment, world: World) -> None:
-    wanted: list[list[str]] = []
+    desired: list[list[str]] = []
 
     async def recheck(wanting: Sequence[Invariant]) -> Health | None:
-        wanted.append([each.name for each in wanting])
-        if len(wanted) == 3:
+        desired.append([each.name for each in wanting])
+        if len(desired) == 3:
             world.asleep.clear()
             world.accounts.clear()
-        if len(wanted) == 5:
+        if len(desired) == 5:
             world.accounts.add("ctl1")
         return await env.recheck(wanting)
 
     found = await converge(replace(env, recheck=recheck), ClientSettings("192.0.2.1"), Work({}, {}),
                            time.monotonic(), 60.0)
-    assert wanted == [[], [READY], [READY], [HAS_ACCOUNT], [HAS_ACCOUNT]]
+    assert desired == [[], [READY], [READY], [HAS_ACCOUNT], [HAS_ACCOUNT]]
     assert (found.truth, HAS_ACCOUNT in found.last) == (True, True)
 
 

@@ -195,10 +195,10 @@ async def test_a_missing_layer_is_refused(env: Environment, tmp_path: Path) -> N
 
 async def test_expectations_are_checked(env: Environment, unit: Unit, tmp_path: Path) -> None:
     """The service refuses for 0.8 s: no more than a minute, and more than nothing."""
-    wanted = [parse("within 1m every path is served again"), parse("at most 0 requests of TCP connect fail")]
-    result = await run(watched(HANG), env, tmp_path, expect=wanted)
+    desired = [parse("within 1m every path is served again"), parse("at most 0 requests of TCP connect fail")]
+    result = await run(watched(HANG), env, tmp_path, expect=desired)
     assert [(item.question, item.truth) for item in result.verdicts[-2:]] == [
-        (wanted[0].text, True), (wanted[1].text, False)]
+        (desired[0].text, True), (desired[1].text, False)]
     assert result.verdict.truth is False
 
 

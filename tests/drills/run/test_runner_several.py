@@ -28,7 +28,7 @@ from fournines.drills.observe.environment import Environment
 from fournines.drills.run.preflight import heal_left_behind
 from fournines.drills.run.runner import run
 from fournines.drills.store.reader import read_run
-from fournines.drills.store.reevaluate import judged
+from fournines.drills.store.reevaluate import reevaluate
 from fournines.drills.store.writer import RunFolder, armed
 
 pytestmark = pytest.mark.skipif(os.getuid() != 0, reason="makes network namespaces")
@@ -56,7 +56,7 @@ async def test_every_node_gets_the_fault_and_its_undo(env: Environment, unit: Un
     assert f"hang {UNIT}: ctl2, which runs {UNIT}" in told
     assert {injection.target for injection in read_run(result.folder).injections} == {"ctl1", "ctl2"}
     assert armed(tmp_path) == {}
-    assert judged(result.folder) == result
+    assert reevaluate(result.folder) == result
 
 
 @pytest.mark.usefixtures("impatient")
@@ -98,7 +98,7 @@ async def test_without_a_majority_nothing_may_be_served(env: Environment, namesp
     assert truths["nothing is served before the undo"] is False   # this service has no machine
     assert "TCP connect is served again by itself" in truths
     assert (result.folder / "during.json").exists()
-    assert judged(result.folder) == result
+    assert reevaluate(result.folder) == result
 
 
 async def test_leftover_faults_are_undone_concurrently(env: Environment, namespaces: dict[str, Namespace],

@@ -21,7 +21,7 @@ from fournines.drills.model.verdict import Verdict
 from fournines.drills.observe.leftovers import Traces
 from fournines.drills.observe.pacemaker_log import FENCING, TakeoverStep
 from fournines.drills.store.reader import read_run
-from fournines.drills.store.reevaluate import judged
+from fournines.drills.store.reevaluate import reevaluate
 from fournines.drills.store.writer import DURING, OBSERVED, SPEC, TIMELINE, VERDICT, RunFolder
 from fournines.errors import DrillError
 from report.recorded_runs import KEPT, NODES, deliveries_put_back, recorded_today
@@ -41,7 +41,7 @@ def test_a_run_is_evaluated_without_a_stored_verdict(tmp_path: Path) -> None:
     """As the runner does it, before there is one."""
     folder, _ = recorded_today(tmp_path)
     (folder / VERDICT).unlink()
-    result = judged(folder)
+    result = reevaluate(folder)
     assert result.verdict.truth is True, result.verdicts
     assert (result.drill, result.target, result.recover_within_s) == ("power-off-vip-holder", "ctl1", 5.0)
     assert result.redundancy is not None
@@ -73,9 +73,9 @@ def afterwards(observed: Observed, traces: Traces | None) -> Observed:
 def test_each_observation_affects_the_verdict(change: Callable[[Observed], Observed], question: str,
                                               truth: bool | None, tmp_path: Path) -> None:
     folder, observed = recorded_today(tmp_path)
-    assert truths(judged(folder))[question] is True
+    assert truths(reevaluate(folder))[question] is True
     RunFolder(folder).write(OBSERVED, change(observed).as_data(), indent=None)
-    result = judged(folder)
+    result = reevaluate(folder)
     assert truths(result)[question] is truth
     assert result.verdict.truth is truth
 
@@ -96,7 +96,7 @@ def test_volume_ownership_comes_from_the_samples(both: bool, fenced_s: float, qu
     (folder / "samples.jsonl").write_text("".join(f"{json.dumps(line)}\n" for line in lines))
     fenced = replace(observed, steps=(TakeoverStep(FENCING, "ctl1", 0.0, fenced_s),))
     RunFolder(folder).write(OBSERVED, fenced.as_data())
-    assert truths(judged(folder))[question] is truth
+    assert truths(reevaluate(folder))[question] is truth
 
 
 def put_into(folder: Path, name: str, change: Callable[[dict[str, object]], None]) -> None:
@@ -109,11 +109,11 @@ def test_recorded_expectations_are_checked(tmp_path: Path) -> None:
     folder, observed = recorded_today(tmp_path)
     soon, late = "within 10s the cluster is whole", "within 1m the cluster is healthy"
     put_into(folder, SPEC, lambda spec: spec.update(expect=[soon, late]))
-    found = truths(judged(folder))
+    found = truths(reevaluate(folder))
     assert (found[soon], found[late]) == (False, True)
     unseen = replace(observed, effect=Observation(False, "it is on"))
     RunFolder(folder).write(OBSERVED, unseen.as_data())
-    found = truths(judged(folder))
+    found = truths(reevaluate(folder))
     assert (found[soon], found[late]) == (None, None)   # of a fault that was not there nothing follows
 
 
@@ -128,7 +128,7 @@ def test_a_message_that_may_still_be_in_the_queue_is_not_lost(empty: bool, lost:
     (folder / "history.jsonl").write_text("".join(f"{json.dumps(event)}\n" for event in seen))
     sentence = "no acknowledged write is lost"
     put_into(folder, SPEC, lambda spec: spec.update(expect=[sentence]))
-    result = judged(folder)
+    result = reevaluate(folder)
     assert [row.lost for row in result.rows if row.path == AMQP] == [lost]
     assert (truths(result)[sentence], truths(result)[f"{AMQP} keeps what it acknowledged"]) == (truth, truth)
 
@@ -138,7 +138,7 @@ def test_the_recorded_prediction_is_used(tmp_path: Path) -> None:
     folder, _ = recorded_today(tmp_path)
     one = {"lower_s": 0.0, "upper_s": 1.0, "chain": "a chain", "shortest": "", "longest": "a wait (1 s)"}
     put_into(folder, SPEC, lambda spec: spec.update(predicted={SQL_NEW: one}))
-    result = judged(folder)
+    result = reevaluate(folder)
     (finding,) = result.findings
     assert (finding.where, result.verdict.truth) == (SQL_NEW, True)
 
@@ -148,14 +148,14 @@ def test_verify_must_report_a_blocking_fault(tmp_path: Path) -> None:
     put_into(folder, SPEC, lambda spec: spec["drill"].update(blocks=True))   # type: ignore[attr-defined]
     question = "verify reports the fault"
     warning = {"severity": "warning", "summary": "a clock", "remedy": "", "detail": "", "where": ""}
-    assert truths(judged(folder))[question] is False
+    assert truths(reevaluate(folder))[question] is False
     for severity, said in (("warning", False), ("error", True)):
         RunFolder(folder).write(DURING, {"findings": [{**warning, "severity": severity}]})
-        assert truths(judged(folder))[question] is said
+        assert truths(reevaluate(folder))[question] is said
     RunFolder(folder).write(DURING, {"findings": [
         {**warning, "severity": "error", "summary": summary}
         for summary in ("cannot be known: its name", "does not hold: all are online")]})
-    assert [each.because for each in judged(folder).verdicts if each.question == question] == [
+    assert [each.because for each in reevaluate(folder).verdicts if each.question == question] == [
         "does not hold: all are online"]
 
 
@@ -172,11 +172,11 @@ def test_a_machine_that_was_hit_beside_the_first_may_be_silent_too(tmp_path: Pat
     times = read_run(folder).timeline
     falls_silent(folder, "ctl3", times.injected_s)
     question = "never two owners of 192.168.42.101"
-    assert truths(judged(folder))[question] is None
+    assert truths(reevaluate(folder))[question] is None
     off = [Injection("power off", "power on", node, times.injected_s, times.healed_s)
            for node in ("ctl3", "ctl1")]
     put_into(folder, TIMELINE, lambda data: data.update(deeds=[asdict(injection) for injection in off]))
-    assert truths(judged(folder))[question] is True
+    assert truths(reevaluate(folder))[question] is True
 
 
 def hit_at_once(folder: Path, observed: Observed, *nodes: str) -> None:
@@ -193,10 +193,10 @@ def test_every_target_must_fall_silent(tmp_path: Path) -> None:
     """The recovery target does not apply to them."""
     folder, observed = recorded_today(tmp_path)
     hit_at_once(folder, observed, "ctl1", "ctl3")
-    first = judged(folder).verdicts[0]
+    first = reevaluate(folder).verdicts[0]
     assert (first.truth, first.because) == (None, "ctl3 kept sending samples after the fault")
     falls_silent(folder, "ctl3", read_run(folder).timeline.injected_s)
-    result = judged(folder)
+    result = reevaluate(folder)
     found = truths(result)
     assert result.target == "ctl1, ctl3"
     assert found["ctl1, ctl3 were hit, each of which was a controller"] is True
@@ -210,14 +210,14 @@ def test_every_target_must_fall_silent(tmp_path: Path) -> None:
 def test_old_target_names_are_understood(then: str, was: str, tmp_path: Path) -> None:
     folder, _ = recorded_today(tmp_path)
     put_into(folder, SPEC, lambda spec: spec["drill"]["fault"].update(target=then))   # type: ignore[index]
-    assert truths(judged(folder))[f"ctl1 {was} and was hit"] is True
+    assert truths(reevaluate(folder))[f"ctl1 {was} and was hit"] is True
 
 
 def test_old_simultaneous_targets_count_as_lost(tmp_path: Path) -> None:
     folder, _ = recorded_today(tmp_path)
     put_into(folder, SPEC, lambda spec: spec["drill"].update(   # type: ignore[attr-defined]
         beside={**spec["drill"]["fault"], "target": "others"}))   # type: ignore[index]
-    assert truths(judged(folder))[f"{SQL_NEW} is served again by itself"] is True
+    assert truths(reevaluate(folder))[f"{SQL_NEW} is served again by itself"] is True
 
 
 def test_a_fenced_machine_may_be_back_before_the_undo(tmp_path: Path) -> None:
@@ -225,10 +225,10 @@ def test_a_fenced_machine_may_be_back_before_the_undo(tmp_path: Path) -> None:
     back_s = read_run(folder).timeline.injected_s + 8.0
     with (folder / "samples.jsonl").open("a") as samples:
         samples.write(json.dumps({"node": "ctl1", "t": back_s, "held": []}) + "\n")
-    assert judged(folder).verdicts[0].truth is None
+    assert reevaluate(folder).verdicts[0].truth is None
     put_into(folder, SPEC,
              lambda spec: spec["cluster"]["layers"].update(membership={}))   # type: ignore[index]
-    assert judged(folder).verdicts[0].truth is True
+    assert reevaluate(folder).verdicts[0].truth is True
 
 
 def test_a_rolling_fault_explains_changes_on_each_node(tmp_path: Path) -> None:
@@ -241,13 +241,13 @@ def test_a_rolling_fault_explains_changes_on_each_node(tmp_path: Path) -> None:
             event["result"] = NODES[int((event["t_intended"] - started_s) / 10) % 2]
     (folder / "history.jsonl").write_text("".join(f"{json.dumps(event)}\n" for event in events))
     question = "one database takes the writes at a time"
-    assert truths(judged(folder))[question] is False
+    assert truths(reevaluate(folder))[question] is False
     put_into(folder, SPEC, lambda spec: spec["drill"].update(rolling=True))   # type: ignore[attr-defined]
-    assert truths(judged(folder))[question] is True
+    assert truths(reevaluate(folder))[question] is True
 
 
 def test_missing_data_of_an_old_run_is_unknown(tmp_path: Path) -> None:
-    result = judged(deliveries_put_back(tmp_path))
+    result = reevaluate(deliveries_put_back(tmp_path))
     found = {verdict.question: verdict for verdict in result.verdicts}
     for question in (KEEPS, LEFT, BROKE):
         assert (found[question].truth, found[question].because) == (None, NOT_KEPT)
@@ -266,10 +266,10 @@ def test_old_views_need_the_eviction_time(tmp_path: Path) -> None:
             for node in ("ctl2", "ctl3"):
                 samples.write(json.dumps({"node": node, "t": half_s / 2, "view": "u:7"}) + "\n")
     question = "the database is never in two primary components"
-    assert question not in truths(judged(folder))
+    assert question not in truths(reevaluate(folder))
     timers = {timer.name: timer.shown for timer in derive(run.spec.cluster).values()}
     put_into(folder, SPEC, lambda spec: spec.update(timers=timers))
-    assert truths(judged(folder))[question] is True
+    assert truths(reevaluate(folder))[question] is True
 
 
 def test_a_stored_failure_stays_a_failure(tmp_path: Path) -> None:
@@ -284,7 +284,7 @@ def test_a_stored_failure_stays_a_failure(tmp_path: Path) -> None:
         verdicts += [asked_then.as_data(), Verdict("it was sunny", True, "we looked").as_data()]
 
     put_into(folder, VERDICT, change)
-    result = judged(folder)
+    result = reevaluate(folder)
     found = {verdict.question: verdict for verdict in result.verdicts}
     assert (found[KEEPS].truth, found[KEEPS].because) == (False, "from the stored verdict: 3 lost")
     assert found[asked_then.question].truth is False
@@ -296,7 +296,7 @@ def test_an_unconfirmed_fault_stays_unconfirmed(tmp_path: Path) -> None:
     folder = deliveries_put_back(tmp_path)
     put_into(folder, VERDICT, lambda data: data["verdicts"][0].update(   # type: ignore[index]
         truth="unknown", because="the lab reports that it is on"))
-    first, recovery, *_ = judged(folder).verdicts
+    first, recovery, *_ = reevaluate(folder).verdicts
     assert (first.truth, first.because) == (None, "the lab reports that it is on")
     assert recovery.truth is None
 
@@ -306,7 +306,7 @@ def test_an_unusable_folder_says_why(name: str, tmp_path: Path) -> None:
     folder, _ = recorded_today(tmp_path)
     (folder / name).unlink()
     with pytest.raises(DrillError, match=f"{name} is missing"):
-        judged(folder)
+        reevaluate(folder)
 
 
 def test_an_unknown_fault_cannot_be_evaluated(tmp_path: Path) -> None:
@@ -314,7 +314,7 @@ def test_an_unknown_fault_cannot_be_evaluated(tmp_path: Path) -> None:
     put_into(folder, SPEC,
              lambda spec: spec["drill"]["fault"].update(inject="unplug"))   # type: ignore[index]
     with pytest.raises(DrillError, match="'unplug' is not a valid Act"):
-        judged(folder)
+        reevaluate(folder)
 
 
 def test_equal_nodes_share_an_entry(tmp_path: Path) -> None:

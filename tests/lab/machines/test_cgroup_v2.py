@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from fournines.lab.lab import Lab
-from fournines.lab.paths import Places
+from fournines.lab.paths import Paths
 from lab.conftest import TIMEOUT_S, traces
 
 pytestmark = pytest.mark.only_on("zed")   # the second lab's platform
@@ -58,4 +58,4 @@ def test_a_machine_boots_freezes_and_powers_off_under_cgroup_v2(lab: Lab) -> Non
 
     assert done.stdout.split() == ["cgroup2fs", "frozen", "hangs", "on", "off", "thawed", "on"], done.stderr
     assert traces(name) == set()
-    assert not Places().lab(name).directory.exists()
+    assert not Paths().lab(name).directory.exists()

@@ -81,7 +81,7 @@ def browser(resolver_rules: str) -> Iterator[Browser]:
     """A browser that reaches only the names in Chromium's ``resolver_rules``."""
     arguments = ["--headless", "--no-sandbox", "--disable-gpu", "--no-proxy-server", "--window-size=1280,800",
                  f"--host-resolver-rules={resolver_rules}, MAP * ~NOTFOUND"]
-    wanted = {"acceptInsecureCerts": True, "goog:chromeOptions": {"args": arguments}}
+    desired = {"acceptInsecureCerts": True, "goog:chromeOptions": {"args": arguments}}
     with subprocess.Popen(["chromedriver", "--port=0"], stdout=subprocess.PIPE, text=True) as process:
         try:
             assert process.stdout is not None
@@ -89,7 +89,7 @@ def browser(resolver_rules: str) -> Iterator[Browser]:
             sessions = f"http://127.0.0.1:{next(filter(None, started))[1]}/session"
             threading.Thread(target=process.stdout.read, daemon=True).start()
             with httpx.Client(trust_env=False, timeout=2 * PATIENCE_S) as driver:
-                made = driver.post(sessions, json={"capabilities": {"alwaysMatch": wanted}})
+                made = driver.post(sessions, json={"capabilities": {"alwaysMatch": desired}})
                 session = f"{sessions}/{made.raise_for_status().json()['value']['sessionId']}"
                 driver.base_url = httpx.URL(session)
                 try:

@@ -109,8 +109,8 @@ def attach(plane: ControlPlane, volume: str) -> str:
     return device
 
 
-def resolves(plane: ControlPlane, name: str, wanted: str, server: str = PUBLIC_VIP) -> None:
-    eventually(lambda: client(plane, "dig", "+short", f"@{server}", name) == wanted, f"{name} at {server}",
+def resolves(plane: ControlPlane, name: str, desired: str, server: str = PUBLIC_VIP) -> None:
+    eventually(lambda: client(plane, "dig", "+short", f"@{server}", name) == desired, f"{name} at {server}",
                3.0)
 
 

@@ -20,7 +20,7 @@ from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane
 
 
-def guard_log(plane: ControlPlane) -> str:
+def watchdog_log(plane: ControlPlane) -> str:
     """The log of the guard on the node that these tests break."""
     return on(plane.lab, "ctl3", "journalctl", "--unit=fournines-broker-guard", "--no-pager")
 
@@ -40,7 +40,7 @@ def test_the_guard_kills_a_broker_that_never_finishes_starting(plane: ControlPla
     """As after some partitions, Erlang's global name server does not answer."""
     on(plane.lab, "ctl3", "rabbitmqctl", "eval",
        "rabbit:stop(), sys:suspend(global_name_server), spawn(fun() -> rabbit:start() end).")
-    eventually(lambda: "has not agreed with the others" in guard_log(plane), "its guard acts")
+    eventually(lambda: "has not agreed with the others" in watchdog_log(plane), "its guard acts")
     plane.wait_healthy()
 
 
@@ -53,7 +53,7 @@ def test_the_guard_kills_a_broker_that_gets_no_tables_from_its_peers(
                         receive {nodedown, _} -> ok end end,
         spawn(fun() -> mnesia:transaction(Keep) end).""")
     on(plane.lab, "ctl3", "rabbitmqctl", "eval", "spawn(fun() -> rabbit:start() end).")
-    eventually(lambda: "has waited for tables" in guard_log(plane), "its guard acts")
+    eventually(lambda: "has waited for tables" in watchdog_log(plane), "its guard acts")
     plane.wait_healthy()
 
 
@@ -69,7 +69,7 @@ def test_a_broker_whose_start_has_failed_is_restarted_and_one_that_was_stopped_i
         {{ok, Address}} = inet:parse_address("{address}"),
         spawn(fun() -> {{ok, _}} = gen_tcp:listen(5672, [{{ip, Address}}, {{reuseaddr, true}}]),
                        catch rabbit:start() end).""")
-    eventually(lambda: "has failed to start again" in guard_log(plane), "its guard acts")
+    eventually(lambda: "has failed to start again" in watchdog_log(plane), "its guard acts")
     plane.wait_healthy()
 
 

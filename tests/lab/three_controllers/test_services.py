@@ -52,7 +52,7 @@ def test_keystones_master_process_has_no_connection_to_inherit(
 
 @pytest.mark.only_on("zed")
 def test_keystone_loads_saml_schemas_on_first_use(plane: ControlPlane) -> None:
-    judge = """if True:
+    evaluate = """if True:
         import runpy
         runpy.run_path("/usr/lib/fournines/keystone_wsgi.py")
         from saml2.xml.schema import XMLSchemaError, schema_saml_assertion
@@ -62,7 +62,7 @@ def test_keystone_loads_saml_schemas_on_first_use(plane: ControlPlane) -> None:
         except XMLSchemaError as problem:
             print(before, problem.reason)
         """
-    said = on(plane.lab, "ctl1", "runuser", "-u", "keystone", "--", "python3", "-c", judge)
+    said = on(plane.lab, "ctl1", "runuser", "-u", "keystone", "--", "python3", "-c", evaluate)
     assert said.splitlines()[-1].startswith("['_make'] missing required attribute")
 
 

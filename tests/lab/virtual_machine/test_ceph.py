@@ -28,9 +28,9 @@ def ceph(plane: ControlPlane, command: str):
     return json.loads(on(plane.lab, "ctl1", "ceph", "--format=json", *command.split()))
 
 
-def eventually(read: Callable[[], object], wanted: object) -> None:
+def eventually(read: Callable[[], object], desired: object) -> None:
     deadline = time.monotonic() + 600
-    while (seen := read()) != wanted:
+    while (seen := read()) != desired:
         assert time.monotonic() < deadline, seen
         time.sleep(5)
 

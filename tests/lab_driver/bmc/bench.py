@@ -21,7 +21,7 @@ from fournines.lab.bmc.redfish import system_uri
 from fournines.lab.bmc.server import BmcService, Handler, Server
 from fournines.lab.drivers.driver import Power
 from fournines.lab.layout import Driver, Layout, Made
-from fournines.lab.paths import LabPlaces, Places
+from fournines.lab.paths import LabPaths, Paths
 from lab_driver.bmc.test_server import LOOPBACK, Switch
 
 NODES = ("node1", "node2")
@@ -39,7 +39,7 @@ class Bench:
         told = {"action": action, "ip": LOOPBACK, "username": USER, "password": self.bmc.password,
                 "power_wait": 0, **self.parameters(node), **more}
         return subprocess.run([self.agent], input="".join(f"{key}={value}\n" for key, value in told.items()),
-                              env={"REQUESTS_CA_BUNDLE": str(self.bmc.places.authority)}, text=True,
+                              env={"REQUESTS_CA_BUNDLE": str(self.bmc.paths.authority)}, text=True,
                               timeout=timeout_s, check=False).returncode
 
     def power(self) -> list[Power]:
@@ -60,21 +60,21 @@ def bench(request: pytest.FixtureRequest, tool: str, tmp_path: Path,
           monkeypatch: pytest.MonkeyPatch) -> Iterator[Bench]:
     machines = {node: Switch() for node in NODES}
     monkeypatch.setattr(Layout, "machine", lambda _, name, *__: machines[name])
-    bmc = Bmc(Places(tmp_path / "images", tmp_path), LabPlaces(tmp_path), IPv4Address(LOOPBACK))
+    bmc = Bmc(Paths(tmp_path / "images", tmp_path), LabPaths(tmp_path), IPv4Address(LOOPBACK))
     bmc.prepare()
-    service = BmcService(tmp_path, LabPlaces(tmp_path), Layout(
+    service = BmcService(tmp_path, LabPaths(tmp_path), Layout(
         "small", "abc", "", ("management",), dict.fromkeys(NODES, Made(Driver.NSPAWN, {}, {}))))
     if request.param == "ipmi":
         if not (shutil.which("ipmi_sim") and shutil.which("ipmitool")):
             pytest.skip("needs the Debian packages openipmi and ipmitool")
         ports = free_udp_ports()
-        ipmi = Ipmi(bmc.places.ipmi, LOOPBACK, ports, (USER, bmc.password), service.chassis)
+        ipmi = Ipmi(bmc.paths.ipmi, LOOPBACK, ports, (USER, bmc.password), service.chassis)
         yield Bench(bmc, machines, tool, lambda node: {"ipport": ports[node], "lanplus": 1, "cipher": 3})
         bmc.behave(dict.fromkeys(NODES, NORMAL))
         ipmi.close()
         return
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.load_cert_chain(bmc.places.certificate, bmc.places.key)
+    context.load_cert_chain(bmc.paths.certificate, bmc.paths.key)
     listening = socket.create_server((LOOPBACK, 0))
     server = Server(listening, context, type("TestHandler", (Handler,), {"service": service}))
     threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.01}, daemon=True).start()

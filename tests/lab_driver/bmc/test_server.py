@@ -20,7 +20,7 @@ from fournines.lab.bmc.redfish import system_uri
 from fournines.lab.bmc.server import BmcService, Handler, Server
 from fournines.lab.drivers.driver import Power
 from fournines.lab.layout import Driver, Layout, Made
-from fournines.lab.paths import LabPlaces, Places
+from fournines.lab.paths import LabPaths, Paths
 
 LOOPBACK = "127.0.0.1"
 RESET = f"{system_uri('ctl1')}/Actions/ComputerSystem.Reset"
@@ -61,7 +61,7 @@ def switch(monkeypatch: pytest.MonkeyPatch) -> Switch:
 
 @pytest.fixture
 def bmc(tmp_path: Path) -> Bmc:
-    made = Bmc(Places(tmp_path / "images", tmp_path), LabPlaces(tmp_path), IPv4Address(LOOPBACK))
+    made = Bmc(Paths(tmp_path / "images", tmp_path), LabPaths(tmp_path), IPv4Address(LOOPBACK))
     made.prepare()
     return made
 
@@ -69,9 +69,9 @@ def bmc(tmp_path: Path) -> Bmc:
 @pytest.fixture
 def url(bmc: Bmc, switch: Switch, tmp_path: Path) -> Iterator[str]:
     layout = Layout("small", "abc", "", ("management",), {"ctl1": Made(Driver.NSPAWN, {}, {})})
-    service = BmcService(tmp_path, LabPlaces(tmp_path), layout)
+    service = BmcService(tmp_path, LabPaths(tmp_path), layout)
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.load_cert_chain(bmc.places.certificate, bmc.places.key)
+    context.load_cert_chain(bmc.paths.certificate, bmc.paths.key)
     listening = socket.create_server((LOOPBACK, 0))
     server = Server(listening, context, type("TestHandler", (Handler,), {"service": service}))
     thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.01})
@@ -153,7 +153,7 @@ def test_a_body_that_is_too_large_is_not_read(agent: httpx.Client) -> None:
 
 
 def test_secrets_are_private_and_unique_to_each_lab(bmc: Bmc, tmp_path: Path) -> None:
-    for secret in (bmc.places.password, bmc.places.key):
+    for secret in (bmc.paths.password, bmc.paths.key):
         assert secret.stat().st_mode & 0o777 == 0o600
     before = bmc.password
     assert len(before) == 16   # the longest that IPMI 1.5 allows
@@ -166,7 +166,7 @@ def test_secrets_are_private_and_unique_to_each_lab(bmc: Bmc, tmp_path: Path) ->
 
 def test_a_lab_that_is_not_up_has_no_password(tmp_path: Path) -> None:
     with pytest.raises(LabError, match="is not up"):
-        _ = Bmc(Places(), LabPlaces(tmp_path / "none"), IPv4Address(LOOPBACK)).password
+        _ = Bmc(Paths(), LabPaths(tmp_path / "none"), IPv4Address(LOOPBACK)).password
 
 
 def test_a_broken_connection_logs_one_line(url: str, capfd: pytest.CaptureFixture[str]) -> None:

@@ -16,7 +16,7 @@ from fournines.lab.drivers.qemu_program import has_nested_kvm
 from fournines.lab.image import rootfs
 from fournines.lab.layout import Driver, choose, machines_of
 from fournines.lab.network.bridges import LabLinks
-from fournines.lab.paths import LabPlaces
+from fournines.lab.paths import LabPaths
 
 EXAMPLE = Path(__file__).parents[3] / "examples" / "production-lab.yaml"
 OSD = Disk("/dev/sdb", 1)
@@ -62,21 +62,21 @@ def test_a_frame_reaches_the_network_of_its_vlan(vlan, to, expected):
 
 
 def test_disks_are_swapped_pulled_and_inserted(tmp_path):
-    lab = LabPlaces(tmp_path)
-    places = lab.node("vm1")
-    places.directory.mkdir(parents=True)
-    first = [qemu_disks.blank(places, number, disk) for number, disk in enumerate((qemu_disks.SYSTEM, OSD))]
-    qemu_disks.write_drives(places, first)
+    lab = LabPaths(tmp_path)
+    paths = lab.node("vm1")
+    paths.directory.mkdir(parents=True)
+    first = [qemu_disks.blank(paths, number, disk) for number, disk in enumerate((qemu_disks.SYSTEM, OSD))]
+    qemu_disks.write_drives(paths, first)
     machine = QemuMachine("small", "vm1", {}, lab, LabLinks("small", (), ()), tmp_path, (OSD,))
 
     machine.swap_disks("/dev/sda", "/dev/sdb")
-    assert qemu_disks.read_drives(places) == first[::-1]
+    assert qemu_disks.read_drives(paths) == first[::-1]
     with pytest.raises(LabError, match="still has the disk"):
         machine.insert_disk("/dev/sdb")
     machine.pull_disk("/dev/sdb")
     machine.insert_disk("/dev/sdb")
 
-    new, system = qemu_disks.read_drives(places)
+    new, system = qemu_disks.read_drives(paths)
     assert (system, new.file, new.attached) == (first[0], first[1].file, True)
     assert new.serial != first[1].serial
 

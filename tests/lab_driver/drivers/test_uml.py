@@ -25,7 +25,7 @@ from fournines.lab.image.apt_sources import Archive
 from fournines.lab.image.rootfs import OwnFile
 from fournines.lab.lab import Lab
 from fournines.lab.layout import Driver, Layout, choose, machines_of, read_layout, write_layout
-from fournines.lab.paths import LabPlaces, Places
+from fournines.lab.paths import LabPaths, Paths
 from fournines.layers.firewall.spec import FirewallSpec
 from fournines.layers.layer import Layer, Site
 from lab_cluster import small_cluster
@@ -92,7 +92,7 @@ def test_a_stored_layout_recreates_its_machines(tmp_path: Path) -> None:
     write_layout(tmp_path / "lab.json", layout)
 
     assert read_layout(tmp_path / "lab.json") == layout
-    kinds = {name: type(layout.machine(name, tmp_path, LabPlaces(tmp_path))) for name in made}
+    kinds = {name: type(layout.machine(name, tmp_path, LabPaths(tmp_path))) for name in made}
     assert kinds == {"ctl1": NspawnMachine, "ctl2": UmlMachine, "ctl3": NspawnMachine}
     assert read_layout(tmp_path / "none.json") is None
 
@@ -160,7 +160,7 @@ def test_macs_are_stable_and_unique() -> None:
 
 
 def test_logins_use_the_labs_key_and_check_the_host_key(tmp_path: Path) -> None:
-    words = transport_argv("ctl1", 4711, LabPlaces(tmp_path / "100%"))
+    words = transport_argv("ctl1", 4711, LabPaths(tmp_path / "100%"))
 
     assert words[0] == "ssh"
     assert words[-1] == "ctl1"
@@ -206,5 +206,5 @@ def test_missing_tools_for_uml_are_one_finding(monkeypatch: pytest.MonkeyPatch) 
 def test_the_firewall_is_refused_before_anything_is_built(tmp_path: Path) -> None:
     cluster = replace(small_cluster(), layers={"firewall": FirewallSpec()})
     with pytest.raises(LabError, match="cannot run the layer firewall"):
-        Lab(cluster, places=Places(images=tmp_path / "images", labs=tmp_path / "labs")).up(own_kernel=True)
+        Lab(cluster, paths=Paths(images=tmp_path / "images", labs=tmp_path / "labs")).up(own_kernel=True)
     assert not list(tmp_path.iterdir())

@@ -74,9 +74,9 @@ def test_new_images_of_one_platform_do_not_evict_another_platform(tmp_path: Path
 def test_the_image_has_every_package_that_the_layers_install(example: Path) -> None:
     """A lab node cannot reach a mirror."""
     opened = open_cluster(example)
-    wanted = {name for names in opened.blueprint_with_placeholders().packages.values() for name in names}
-    assert wanted
+    desired = {name for names in opened.blueprint_with_placeholders().packages.values() for name in names}
+    assert desired
     image = recipe_for(opened.cluster.platform.distro, ARCHIVES, opened.cluster.layers,
                        on_demand_packages(opened.cluster))
     by_hook = {REMOTE} if REMOTE_HOOK in image.hooks else set()
-    assert not wanted - {*image.packages} - by_hook - COME_ALONG - ONLY_ON_REAL_HOSTS
+    assert not desired - {*image.packages} - by_hook - COME_ALONG - ONLY_ON_REAL_HOSTS

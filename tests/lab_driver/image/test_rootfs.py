@@ -13,7 +13,7 @@ from fournines.lab import keys
 from fournines.lab.drivers.pids import ProcessId
 from fournines.lab.drivers.state import MachineState, read_machine, write_machine
 from fournines.lab.image import rootfs
-from fournines.lab.paths import NodePlaces
+from fournines.lab.paths import NodePaths
 from lab_cluster import small_cluster
 
 
@@ -44,19 +44,19 @@ def test_node_names_resolve_to_reachable_addresses(cluster: Cluster) -> None:
 
 
 def test_own_files_are_written_with_their_modes(cluster: Cluster, tmp_path: Path) -> None:
-    places = NodePlaces(tmp_path / "ctl1")
+    paths = NodePaths(tmp_path / "ctl1")
     private, public = keys.make_pair("root@ctl1")
     files = rootfs.own_files(cluster, cluster.node("ctl1"), login_key=b"ssh-ed25519 AAAA lab\n",
                              host_private=private, host_public=public)
 
-    rootfs.write(places, files)
+    rootfs.write(paths, files)
 
-    modes = {file.path: (places.upper / file.path).stat().st_mode & 0o777 for file in files}
+    modes = {file.path: (paths.upper / file.path).stat().st_mode & 0o777 for file in files}
     assert modes["etc/ssh/ssh_host_ed25519_key"] == 0o600
     assert modes["etc/hostname"] == 0o644
-    assert (places.upper / "root").stat().st_mode & 0o777 == 0o700
-    assert places.upper.stat().st_mode & 0o777 == 0o755
-    assert (places.upper / "etc/hostname").read_text() == "ctl1\n"
+    assert (paths.upper / "root").stat().st_mode & 0o777 == 0o700
+    assert paths.upper.stat().st_mode & 0o777 == 0o755
+    assert (paths.upper / "etc/hostname").read_text() == "ctl1\n"
 
 
 @pytest.mark.skipif(shutil.which("ssh-keygen") is None, reason="needs OpenSSH")

@@ -101,7 +101,7 @@ def seen(site, facts, accepted):
 
 def needed(site, snapshot):
     return [name for name in (procedures.BOOTSTRAP, account.CREATE_ADMINISTRATOR, procedures.RECORD)
-            if not unless(site, name).judge(snapshot, "ctl1").truth]
+            if not unless(site, name).evaluate(snapshot, "ctl1").truth]
 
 
 def test_an_earlier_versions_cluster_is_healthy_and_gets_the_account(site):
@@ -110,8 +110,8 @@ def test_an_earlier_versions_cluster_is_healthy_and_gets_the_account(site):
     snapshot = seen(site, former, False)
     of_records = [each for each in health.invariants(site)
                   if "endpoints" in each.name or "catalog" in each.name]
-    assert [each.holds.judge(snapshot, "").truth for each in of_records] == [True, True]
-    assert account.invariant(site).holds.judge(snapshot, "").truth is False
+    assert [each.holds.evaluate(snapshot, "").truth for each in of_records] == [True, True]
+    assert account.invariant(site).holds.evaluate(snapshot, "").truth is False
     assert needed(site, snapshot) == [procedures.BOOTSTRAP, procedures.RECORD]
 
 

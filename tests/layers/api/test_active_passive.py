@@ -109,11 +109,11 @@ def test_every_service_listens_on_the_vip_and_reaches_the_others_there(site: Sit
 
 def test_of_the_services_only_ceilometer_has_the_admin_role(site: Site) -> None:
     """Cinder lists the volumes of every project to an administrator only."""
-    wanted = json.loads(records.apply_request(site, site.cluster.node("ctl1")).stdin)
-    roles = {user["name"]: user["role"] for user in wanted["users"]}
+    desired = json.loads(records.apply_request(site, site.cluster.node("ctl1")).stdin)
+    roles = {user["name"]: user["role"] for user in desired["users"]}
     assert roles == {"glance": "service", "cinder": "service", "neutron": "service", "ceilometer": "admin",
                      "drills": "member", "fournines": "admin"}
-    assert set(wanted["roles"]) == set(roles.values())
+    assert set(desired["roles"]) == set(roles.values())
 
 
 @pytest.mark.parametrize(("service", "processes"), [("keystone", 8), ("cinder", 4), ("neutron", 4)])
@@ -176,7 +176,7 @@ def placed(**where: str) -> Snapshot:
 @pytest.mark.parametrize(("holders", "holds"), [("ctl2", True), ("", False), ("ctl1 ctl2", False)])
 def test_a_service_that_runs_nowhere_or_twice_is_found(site: Site, holders: str, holds: bool) -> None:
     (once,) = [item for item in health.invariants(site) if item.name == "exactly one node runs keystone"]
-    assert once.holds.judge(placed(ctl1=holders, ctl2=holders, ctl3=holders), "ctl1").truth is holds
+    assert once.holds.evaluate(placed(ctl1=holders, ctl2=holders, ctl3=holders), "ctl1").truth is holds
 
 
 def test_each_service_is_restarted_when_any_of_its_files_changes(site: Site) -> None:

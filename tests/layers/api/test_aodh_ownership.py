@@ -53,7 +53,7 @@ def status(gnocchi, alarm, **more):
     return int(said[0].split()[0])
 
 
-@pytest.mark.parametrize(("kind", "rule", "wanted"), [
+@pytest.mark.parametrize(("kind", "rule", "desired"), [
     ("gnocchi_resources_threshold", on_resource("mine"), 201),
     ("gnocchi_resources_threshold", on_resource("not-yet"), 201),
     ("gnocchi_resources_threshold", on_resource("theirs"), 403),
@@ -67,9 +67,9 @@ def status(gnocchi, alarm, **more):
     ("composite", {"or": [{"type": BY_QUERY, "query": "{}"}]}, 403),
     ("event", {"event_type": "*"}, 201),
 ])
-def test_an_alarm_reads_only_what_its_creator_may(gnocchi, kind, rule, wanted):
+def test_an_alarm_reads_only_what_its_creator_may(gnocchi, kind, rule, desired):
     alarm = {"type": kind, f"{kind}_rule": rule}
-    assert (status(gnocchi, alarm), status(gnocchi, alarm, HTTP_X_ROLES="admin,member")) == (wanted, 201)
+    assert (status(gnocchi, alarm), status(gnocchi, alarm, HTTP_X_ROLES="admin,member")) == (desired, 201)
 
 
 def test_only_json_bodies_are_accepted(gnocchi):

@@ -26,11 +26,11 @@ def blueprint(tmp_path_factory):
 
 def test_the_catalog_has_both_apis_and_the_stack_domain(blueprint):
     step = next(step for step in blueprint.steps if step.name == "api: record accounts and catalogue")
-    wanted = json.loads(step.do["ctl1"][0].stdin)
-    public = {each["type"]: (each["name"], each["public_url"]) for each in wanted["services"]}
+    desired = json.loads(step.do["ctl1"][0].stdin)
+    public = {each["type"]: (each["name"], each["public_url"]) for each in desired["services"]}
     assert public["orchestration"] == ("heat", "https://cloud.example.org:8004/v1/%(project_id)s")
     assert public["cloudformation"] == ("heat-cfn", "https://cloud.example.org:8000/v1")
-    (domain,) = wanted["domains"]
+    (domain,) = desired["domains"]
     config = options(blueprint, "ctl1", heat.CONFIG)
     assert (domain["name"], domain["user"], domain["password"]) == tuple(
         config["DEFAULT", name]

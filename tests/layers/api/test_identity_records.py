@@ -129,7 +129,7 @@ def keystone() -> Iterator[Keystone]:
     server.server_close()
 
 
-def wanted(keystone: Keystone, password: str = "") -> dict[str, Any]:
+def desired(keystone: Keystone, password: str = "") -> dict[str, Any]:
     return {
         "url": keystone.url, "mark": "made (1)", "region": "RegionOne",
         "admin": {"user": "admin", "password": "root", "project": "admin"},
@@ -140,34 +140,34 @@ def wanted(keystone: Keystone, password: str = "") -> dict[str, Any]:
 
 
 def test_every_record_is_created_once(keystone: Keystone) -> None:
-    apply(wanted(keystone))
+    apply(desired(keystone))
     assert [record["url"] for record in keystone.records["endpoints"]] == ["http://vip:9292"] * 3
     assert keystone.records["projects"][0]["description"] == "made (1)"
     keystone.changes.clear()
-    apply(wanted(keystone))
+    apply(desired(keystone))
     assert keystone.changes == ["PATCH projects description"]
 
 
 def test_only_a_wrong_password_is_reset(keystone: Keystone) -> None:
-    apply(wanted(keystone))
+    apply(desired(keystone))
     keystone.changes.clear()
-    apply(wanted(keystone, password="rotated"))
+    apply(desired(keystone, password="rotated"))
     assert "PATCH users password" in keystone.changes
     assert [user["password"] for user in keystone.records["users"]] == ["root", "rotated"]
 
 
 def test_manual_changes_are_reverted(keystone: Keystone) -> None:
-    apply(wanted(keystone))
+    apply(desired(keystone))
     keystone.records["endpoints"][1]["url"] = "http://elsewhere"
     keystone.records["users"][1]["enabled"] = False
-    apply(wanted(keystone))
+    apply(desired(keystone))
     assert {record["url"] for record in keystone.records["endpoints"]} == {"http://vip:9292"}
     assert keystone.records["users"][1]["enabled"] is True
 
 
 def test_a_missing_second_role_is_granted(keystone: Keystone) -> None:
-    apply(wanted(keystone))
-    other = wanted(keystone)
+    apply(desired(keystone))
+    other = desired(keystone)
     other["roles"].append("admin")
     other["users"][0]["role"] = "admin"
     apply(other)
@@ -175,7 +175,7 @@ def test_a_missing_second_role_is_granted(keystone: Keystone) -> None:
 
 
 def test_an_error_has_the_url_but_not_the_request_body(keystone: Keystone) -> None:
-    asked = {**wanted(keystone), "admin": {"user": "admin", "password": "a wrong one", "project": "admin"}}
+    asked = {**desired(keystone), "admin": {"user": "admin", "password": "a wrong one", "project": "admin"}}
     with pytest.raises(Refusal, match=r"POST http://127\.0\.0\.1:\d+/v3/auth/tokens: 401") as caught:
         apply(asked)
     assert "a wrong one" not in str(caught.value)
@@ -184,17 +184,17 @@ def test_an_error_has_the_url_but_not_the_request_body(keystone: Keystone) -> No
 def test_errors_during_a_failover_are_retried(keystone: Keystone, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(identity_records, "PAUSES_S", (0.0, 0.0, 0.0))
     keystone.failures = 3
-    apply_patiently(wanted(keystone))
+    apply_patiently(desired(keystone))
     assert keystone.records["projects"][0]["description"] == "made (1)"
     keystone.records["endpoints"].clear()
     keystone.failures = 4
     with pytest.raises(Refusal, match="500"):
-        apply_patiently(wanted(keystone))
+        apply_patiently(desired(keystone))
 
 
 def test_permanent_errors_are_not_retried(keystone: Keystone, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(identity_records, "PAUSES_S", (3600.0,))
-    asked = {**wanted(keystone), "admin": {"user": "admin", "password": "a wrong one", "project": "admin"}}
+    asked = {**desired(keystone), "admin": {"user": "admin", "password": "a wrong one", "project": "admin"}}
     with pytest.raises(Refusal, match="401"):
         apply_patiently(asked)
 
@@ -266,7 +266,7 @@ def test_a_wrong_verb_ends_with_usage(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def test_a_retired_user_is_disabled_and_its_password_does_not_return_with_it(keystone: Keystone) -> None:
-    apply(wanted(keystone))
-    apply({**wanted(keystone), "users": [], "retired": ["glance", "never-made"]})
+    apply(desired(keystone))
+    apply({**desired(keystone), "users": [], "retired": ["glance", "never-made"]})
     _, user = keystone.records["users"]
     assert (user["enabled"], user["password"] == "secret") == (False, False)

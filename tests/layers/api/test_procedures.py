@@ -72,14 +72,14 @@ def test_a_complete_cluster_needs_nothing(site: Site) -> None:
     snapshot = seen(ctl1=complete(site), ctl2=Absent("busy"), ctl3=Gone("off"))
     for step in procedures.steps(site):
         assert step.unless is not None
-        assert step.unless.judge(snapshot, "ctl1").truth is True, step.name
+        assert step.unless.evaluate(snapshot, "ctl1").truth is True, step.name
 
 
 def test_an_old_schema_is_migrated(site: Site) -> None:
     old = Records({**CURRENT, "glance": Schema(("b",), ("c",))}, "", (), ())
     snapshot = seen(ctl1=old, ctl2=old, ctl3=old)
-    assert unless(site, "api: migrate the schema of glance").judge(snapshot, "ctl1").truth is False
-    assert unless(site, "api: migrate the schema of keystone").judge(snapshot, "ctl1").truth is True
+    assert unless(site, "api: migrate the schema of glance").evaluate(snapshot, "ctl1").truth is False
+    assert unless(site, "api: migrate the schema of keystone").evaluate(snapshot, "ctl1").truth is True
 
 
 def test_a_migration_survives_a_lost_connection(site: Site) -> None:
@@ -106,7 +106,7 @@ def test_missing_records_are_made_again(site: Site, missing: str) -> None:
         "password": complete(with_secret(site, "api.glance.identity", "another")),
     }[missing]
     snapshot = seen(ctl1=changed, ctl2=changed, ctl3=changed)
-    assert unless(site, procedures.RECORD).judge(snapshot, "ctl1").truth is False
+    assert unless(site, procedures.RECORD).evaluate(snapshot, "ctl1").truth is False
 
 
 def test_a_moved_vip_moves_the_endpoints(site: Site) -> None:
@@ -114,7 +114,7 @@ def test_a_moved_vip_moves_the_endpoints(site: Site) -> None:
     elsewhere = tuple(item.replace(".101:", ".102:") for item in old.endpoints)
     moved = Records(CURRENT, old.mark, elsewhere, old.users)
     snapshot = seen(ctl1=moved, ctl2=moved, ctl3=moved)
-    assert unless(site, procedures.BOOTSTRAP).judge(snapshot, "ctl1").truth is False
+    assert unless(site, procedures.BOOTSTRAP).evaluate(snapshot, "ctl1").truth is False
 
 
 def test_another_region_is_made_before_services_are_put_into_it(site: Site) -> None:
@@ -123,8 +123,8 @@ def test_another_region_is_made_before_services_are_put_into_it(site: Site) -> N
     moved = make_site(make_cluster(ApiSpec(region="North")))
     snapshot = seen(ctl1=there, ctl2=there, ctl3=there)
     for step in (procedures.BOOTSTRAP, procedures.RECORD):
-        assert unless(site, step).judge(snapshot, "ctl1").truth is True
-        assert unless(moved, step).judge(snapshot, "ctl1").truth is False
+        assert unless(site, step).evaluate(snapshot, "ctl1").truth is True
+        assert unless(moved, step).evaluate(snapshot, "ctl1").truth is False
 
 
 def test_an_api_restarts_only_while_all_others_are_healthy(site: Site) -> None:
@@ -136,17 +136,17 @@ def test_an_api_restarts_only_while_all_others_are_healthy(site: Site) -> None:
         both = Snapshot({"ctl1": {probe: 200}, "ctl2": {probe: 200}, "ctl3": {probe: 200}}, {})
         one_away = Snapshot({"ctl1": {probe: 200}, "ctl2": {probe: 503}, "ctl3": {probe: 200}}, {})
         unknown = Snapshot({"ctl1": {probe: 200}, "ctl2": {probe: 200}}, {"ctl3": Gone("off")})
-        assert service.others_ok.judge(both, "ctl1").truth is True
-        assert service.others_ok.judge(one_away, "ctl1").truth is False
-        assert service.others_ok.judge(unknown, "ctl1").truth is None
+        assert service.others_ok.evaluate(both, "ctl1").truth is True
+        assert service.others_ok.evaluate(one_away, "ctl1").truth is False
+        assert service.others_ok.evaluate(unknown, "ctl1").truth is None
 
 
 def test_an_api_that_is_broken_everywhere_may_restart_but_not_a_silent_one(site: Site) -> None:
     keystone, probe = procedures.services(site)[0], health.health_probe(SERVICES[0])
     broken = {node: {probe: 500} for node in site.controllers}
-    assert keystone.others_ok.judge(Snapshot(broken, {}), "ctl1").truth is True
+    assert keystone.others_ok.evaluate(Snapshot(broken, {}), "ctl1").truth is True
     silent = Snapshot({**broken, "ctl1": {probe: Absent("timed out")}}, {})
-    assert keystone.others_ok.judge(silent, "ctl1").truth is None
+    assert keystone.others_ok.evaluate(silent, "ctl1").truth is None
 
 
 def test_neutrons_rpc_server_is_checked_by_its_own_unit() -> None:
@@ -159,11 +159,11 @@ def test_neutrons_rpc_server_is_checked_by_its_own_unit() -> None:
     for state, truth in (("active", True), ("failed", False)):
         seen = {page: 200, probe.name: probe.parse({RPC_UNIT: {"active": state}})}
         snapshot = Snapshot(dict.fromkeys(site.controllers, seen), {})
-        for judged in (rpc.ready.holds, runs.holds):
-            assert judged.judge(snapshot, "ctl1").truth is truth
+        for evaluated in (rpc.ready.holds, runs.holds):
+            assert evaluated.evaluate(snapshot, "ctl1").truth is truth
         own_runs = {"ctl1": {page: 200, probe.name: True}}
-        assert rpc.others_ok.judge(Snapshot(dict.fromkeys(site.controllers, seen) | own_runs, {}),
-                                   "ctl1").truth is truth
+        assert rpc.others_ok.evaluate(Snapshot(dict.fromkeys(site.controllers, seen) | own_runs, {}),
+                                      "ctl1").truth is truth
 
 
 def test_steps_and_services_only_need_what_exists(site: Site) -> None:

@@ -31,4 +31,4 @@ def test_only_the_endpoints_of_our_region_go(monkeypatch, regions, expected) -> 
                                                    ("image admin Two http://a", True)])
 def test_any_endpoint_in_our_region_leaves_work(endpoint, is_done) -> None:
     seen = Snapshot({"ctl1": {records.FACTS: health.Records({}, "", (endpoint,), ())}}, {})
-    assert Unlisted((("image", "One"),)).judge(seen, "ctl1").truth is is_done
+    assert Unlisted((("image", "One"),)).evaluate(seen, "ctl1").truth is is_done

@@ -37,7 +37,7 @@ def opened(tmp_path):
     return open_with
 
 
-def wanted(blueprint, kind):
+def desired(blueprint, kind):
     return json.loads(blueprint.step(f"api: create the {kind}").do["ctl1"][0].stdin)["wanted"]
 
 
@@ -69,7 +69,7 @@ def test_a_driver_without_active_active_runs_under_a_lock_and_outside_the_cluste
 def test_the_default_type_exists_before_a_running_api_names_it(opened):
     blueprint = opened("volume_backends: {fast: {pool: fast}}", services="barbican"
                        ).blueprint_with_placeholders()
-    assert [each["name"] for each in wanted(blueprint, "volume types")] == ["ceph", "fast", "encrypted"]
+    assert [each["name"] for each in desired(blueprint, "volume types")] == ["ceph", "fast", "encrypted"]
     before = graph.ancestors(blueprint.needs, "api: restart cinder-api.service")
     assert "api: create the volume types" in before
 
@@ -86,7 +86,7 @@ def test_a_pool_gets_its_class_before_it_holds_data(opened):
 
 def test_a_failure_domain_gives_the_zones_of_computes_and_gateways(opened):
     blueprint = opened("availability_zones: rack").blueprint_with_placeholders()
-    assert wanted(blueprint, "availability zones") == {"r1": ["cmp1"], "r2": ["cmp2"]}
+    assert desired(blueprint, "availability zones") == {"r1": ["cmp1"], "r2": ["cmp2"]}
     chassis = json.loads(content(blueprint, "ctl3", "/etc/fournines/ovn-chassis.json"))
     assert chassis["external_ids"]["ovn-cms-options"] == "enable-chassis-as-gw,availability-zones=r3"
 

@@ -92,7 +92,7 @@ def test_the_group_s_own_key_is_no_member():
 def test_the_guard_restarts_the_agent_for_a_new_lease_only(blueprint, tmp_path):
     journal = ("WARNING tooz.coordination [-] Retrying heartbeat",
                "DEBUG tooz.drivers.etcd3gw [-] Created new lease 2 after previous lease 1 expired.")
-    programs = {"guard": content(blueprint, "ctl1", ceilometer_agents.GUARD),
+    programs = {"guard": content(blueprint, "ctl1", ceilometer_agents.WATCHDOG),
                 "journalctl": f"#!/bin/sh\nprintf '%s\\n' {shlex.join(journal)}",
                 "systemctl": '#!/bin/sh\necho systemctl "$@"'}
     for name, text in programs.items():

@@ -64,7 +64,7 @@ def test_verify_warns_about_an_old_or_failed_backup(tmp_path, last, result, trut
     printed = {"ctl1": f"success\n{NOW_S}\n", "ctl2": f"{result}\n{NOW_S}\n{last}\n", "ctl3": "success\n1\n"}
     snapshot = Snapshot({node: {schedule.LAST: schedule.parse_last({"stdout": text})}
                          for node, text in printed.items()}, {})
-    assert [each.holds.judge(snapshot, "").truth for each in invariants] == truths
+    assert [each.holds.evaluate(snapshot, "").truth for each in invariants] == truths
     assert {each.severity for each in invariants} == {Severity.WARNING}
 
 

@@ -56,9 +56,9 @@ def test_haproxy_sends_all_clients_to_one_instance(site: Site) -> None:
 def test_the_flusher_runs_only_with_a_load_balancer(site: Site, example_site: Site) -> None:
     assert [each.unit for each in LAYER.contribute(site).services] == [artifacts.UNIT]
     made = LAYER.contribute(example_site)
-    assert [each.unit for each in made.services] == [artifacts.UNIT, artifacts.GUARD_UNIT]
-    unit = next(item for item in made.files["ctl3"] if item.path == artifacts.GUARD_FILES[0])
-    assert f"{artifacts.GUARD} 192.168.42.13 192.168.42.101 11211" in unit.content.decode()
+    assert [each.unit for each in made.services] == [artifacts.UNIT, artifacts.WATCHDOG_UNIT]
+    unit = next(item for item in made.files["ctl3"] if item.path == artifacts.WATCHDOG_FILES[0])
+    assert f"{artifacts.WATCHDOG} 192.168.42.13 192.168.42.101 11211" in unit.content.decode()
 
 
 def test_stats_are_parsed() -> None:
@@ -78,7 +78,7 @@ def test_an_unresponsive_instance_is_unhealthy_and_fails_the_invariant(site: Sit
                      for name in site.controllers}, {})
     members = health.members(site)
     assert holders(members.healthy, look, members.nodes) == ("ctl1", "ctl3")
-    assert [item.holds.judge(look, "").truth for item in health.invariants(site)] == [False]
+    assert [item.holds.evaluate(look, "").truth for item in health.invariants(site)] == [False]
 
 
 @pytest.mark.skipif(not shutil.which("bash"), reason="needs bash")

@@ -11,7 +11,7 @@ from contextlib import contextmanager, suppress
 
 import pytest
 
-from fournines.layers.cache.node.cache_guard import Guard, ask
+from fournines.layers.cache.node.cache_guard import Watchdog, ask
 from lab.conftest import eventually
 
 pytestmark = pytest.mark.skipif(not shutil.which("memcached"), reason="needs memcached")
@@ -66,7 +66,7 @@ def knows(port: int) -> bool:
 
 @pytest.mark.usefixtures("own")
 def test_an_inactive_instance_is_flushed_once_after_each_write(port: int) -> None:
-    guard = Guard(OWN, OTHER, port)
+    guard = Watchdog(OWN, OTHER, port)
     assert [guard.poll(), guard.poll()] == [OTHER, ""]
     grant(port)
     assert guard.poll() == OTHER
@@ -75,20 +75,20 @@ def test_an_inactive_instance_is_flushed_once_after_each_write(port: int) -> Non
 
 @pytest.mark.usefixtures("own")
 def test_the_active_instance_is_not_flushed(port: int) -> None:
-    assert Guard(OWN, OWN, port).poll() == ""
+    assert Watchdog(OWN, OWN, port).poll() == ""
     assert knows(port)
 
 
 @pytest.mark.usefixtures("own")
 def test_nothing_is_emptied_while_the_vip_does_not_answer(port: int) -> None:
     with pytest.raises(ConnectionRefusedError):
-        Guard(OWN, NOBODY, port).poll()
+        Watchdog(OWN, NOBODY, port).poll()
     assert knows(port)
 
 
 def test_the_vip_is_not_queried_for_an_instance_that_is_being_read_unless_it_hung(
         own: subprocess.Popen[bytes], port: int) -> None:
-    guard = Guard(OWN, OTHER, port)
+    guard = Watchdog(OWN, OTHER, port)
     guard.poll()
     grant(port)
     assert knows(port)

@@ -152,39 +152,40 @@ def test_verify_accepts_the_capabilities_of_an_earlier_version_and_apply_updates
         return seen(**{name: {health.CLUSTER: state} for name in ("ctl1", "ctl2", "ctl3")})
 
     earlier = with_users(*daemons, *has_users.former)
-    assert (holds.judge(earlier, "ctl1").truth, step.unless.judge(earlier, "ctl1").truth) == (True, False)
-    assert holds.judge(with_users(*daemons), "ctl1").truth is False
+    assert (holds.evaluate(earlier, "ctl1").truth, step.unless.evaluate(earlier, "ctl1").truth) == (True,
+                                                                                                    False)
+    assert holds.evaluate(with_users(*daemons), "ctl1").truth is False
 
 
 def test_a_new_cluster_starts_only_where_every_node_is_known_to_be_empty(build):
     guard = build().step(procedures.BOOTSTRAP).only_if
     old_osd = {health.DISKS: dataclasses.replace(BLANK, blank=False)}
-    assert guard.judge(seen(), "ctl1").truth is True
-    assert guard.judge(seen(ctl3={DATA: STORE}), "ctl1").truth is False
-    assert guard.judge(seen(osd1=old_osd), "ctl1").truth is False
-    assert guard.judge(seen(gone=["ctl2"]), "ctl1").truth is None
-    assert guard.judge(seen(osd1={health.DISKS: Absent("timed out")}), "ctl1").truth is None
+    assert guard.evaluate(seen(), "ctl1").truth is True
+    assert guard.evaluate(seen(ctl3={DATA: STORE}), "ctl1").truth is False
+    assert guard.evaluate(seen(osd1=old_osd), "ctl1").truth is False
+    assert guard.evaluate(seen(gone=["ctl2"]), "ctl1").truth is None
+    assert guard.evaluate(seen(osd1={health.DISKS: Absent("timed out")}), "ctl1").truth is None
 
 
 def test_an_empty_monitor_joins_only_a_running_quorum(build):
     guard = build().step(procedures.JOIN).only_if
     for state, allowed in (("probing", False), ("leader", True)):
         snapshot = seen(ctl3={DATA: STORE, health.MONITOR: health.Monitor(state, "")})
-        assert bool(guard.judge(snapshot, "ctl1").truth) is allowed
+        assert bool(guard.evaluate(snapshot, "ctl1").truth) is allowed
 
 
 def test_a_restart_never_takes_the_quorum_or_the_last_replicas(build):
     blueprint = build()
     monitors = blueprint.step(f"ceph: restart {procedures.MONITORS}").only_if
     serving = {health.MONITOR: health.Monitor("peon", "")}
-    assert monitors.judge(seen(ctl1=serving, ctl2=serving, ctl3=serving), "ctl1").truth
-    assert not monitors.judge(seen(ctl1=serving, ctl2=serving), "ctl1").truth
-    assert monitors.judge(seen(ctl1=serving, ctl2=serving), "ctl3").truth
+    assert monitors.evaluate(seen(ctl1=serving, ctl2=serving, ctl3=serving), "ctl1").truth
+    assert not monitors.evaluate(seen(ctl1=serving, ctl2=serving), "ctl1").truth
+    assert monitors.evaluate(seen(ctl1=serving, ctl2=serving), "ctl3").truth
     osds = blueprint.step(f"ceph: restart {procedures.OSDS}").only_if
     for answer, allowed in ((health.Permission(True, ""), True), (health.Permission(False, "unsafe"), False),
                             (Absent("no quorum"), False)):
         snapshot = seen(osd1={health.OSDS: health.LocalOsds(1, True), health.STOP: answer})
-        assert bool(osds.judge(snapshot, "osd1").truth) is allowed
+        assert bool(osds.evaluate(snapshot, "osd1").truth) is allowed
 
 
 def test_nothing_is_written_before_the_check_for_another_cluster(build):
@@ -208,8 +209,8 @@ def test_data_of_another_cluster_is_found(tmp_path, path, content, built_in, ext
     probe = existing_data.probe(["ctl1"], str(tmp_path))
     done = subprocess.run(probe.requests["ctl1"].argv, capture_output=True, text=True, check=True)
     snapshot = seen(ctl1={DATA: probe.parse({"stdout": done.stdout})})
-    assert NoOtherCluster(FSID).judge(snapshot, "ctl1").truth is built_in
-    assert NoOtherCluster(None).judge(snapshot, "ctl1").truth is external
+    assert NoOtherCluster(FSID).evaluate(snapshot, "ctl1").truth is built_in
+    assert NoOtherCluster(None).evaluate(snapshot, "ctl1").truth is external
 
 
 def test_an_external_cluster_needs_its_files_and_gets_no_daemon(build, tmp_path):

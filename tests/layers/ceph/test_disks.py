@@ -154,7 +154,7 @@ def test_the_osd_that_has_the_number_now_is_not_stopped(host):
 def test_only_an_osd_with_a_failed_disk_may_be_down(down, holds):
     state = health.ClusterState(True, False, "", True, "", {}, (), {}, (), down)
     seen = Snapshot({"a": {health.CLUSTER: state, health.OSDS: health.LocalOsds(0, False, True, ("1",))}}, {})
-    assert health.UpAndIn(("a",)).judge(seen, "a").truth is holds
+    assert health.UpAndIn(("a",)).evaluate(seen, "a").truth is holds
 
 
 @pytest.mark.parametrize(("child", "reason"), [
@@ -268,4 +268,4 @@ def test_the_modules_start_only_after_existing_data_are_held_in_place(cloud):
     assert procedures.HOLD in blueprint.step(procedures.ENABLE_MANAGERS).needs
     earlier = health.ClusterState(True, True, "", True, "", {}, (), {}, ())   # from a released script
     seen = Snapshot({"ctl1": {health.CLUSTER: earlier}}, {})
-    assert blueprint.step(procedures.HOLD).unless.judge(seen, "ctl1").truth is False
+    assert blueprint.step(procedures.HOLD).unless.evaluate(seen, "ctl1").truth is False

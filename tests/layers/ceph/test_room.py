@@ -22,7 +22,7 @@ def usage(used: int, **sizes: int) -> Snapshot:
                                                      (30, 40, False)])
 def test_each_of_three_hosts_must_take_a_whole_replica(used, small, fits) -> None:
     staying = room.HasRoom({name: name for name in "abc"})
-    assert staying.judge(usage(used, a=100, b=100, c=small, d=100), "a").truth is fits
+    assert staying.evaluate(usage(used, a=100, b=100, c=small, d=100), "a").truth is fits
 
 
 def test_the_weights_come_back_even_after_a_repeated_start(monkeypatch) -> None:
@@ -55,6 +55,6 @@ def test_the_weights_come_back_even_after_a_repeated_start(monkeypatch) -> None:
     ("size 3, min_size 2, rule replicated_host", False, False)])
 def test_only_our_former_rule_is_ever_changed(settings, is_safe, is_kept) -> None:
     seen = Snapshot({"a": {health.CLUSTER: {"pools": {"vms": settings}}}}, {})
-    assert health.pool_exists("vms").judge(seen, "a").truth
-    assert health.Replicated("vms", "replicated_host").judge(seen, "a").truth is is_safe
-    assert health.Replicated("vms", "replicated_host", sized=False).judge(seen, "a").truth is is_kept
+    assert health.pool_exists("vms").evaluate(seen, "a").truth
+    assert health.Replicated("vms", "replicated_host").evaluate(seen, "a").truth is is_safe
+    assert health.Replicated("vms", "replicated_host", sized=False).evaluate(seen, "a").truth is is_kept

@@ -53,7 +53,7 @@ def test_the_step_is_done_when_every_digest_is_as_wanted(site: Site) -> None:
     def seen(found: dict[str, str]) -> bool | None:
         snapshot = Snapshot({"ctl1": {health.ACCOUNTS: health.Accounts(found, "ok")}}, {})
         assert step.unless is not None
-        return step.unless.judge(snapshot, "ctl1").truth
+        return step.unless.evaluate(snapshot, "ctl1").truth
 
     assert seen(digests) is True
     assert seen({**digests, "keystone": "0123456789abcdef"}) is False
@@ -69,5 +69,5 @@ def test_passwords_travel_on_standard_input_only(site: Site) -> None:
 
 @pytest.mark.parametrize("changed", [{"password": "other"}, {"host": "%"}, {"database": "other"}])
 def test_a_digest_shows_every_difference(changed: dict[str, str]) -> None:
-    wanted = {"user": "keystone", "host": "10.0.0.0/255.0.0.0", "password": "pw", "database": "keystone"}
-    assert Account(**wanted).digest != Account(**{**wanted, **changed}).digest
+    desired = {"user": "keystone", "host": "10.0.0.0/255.0.0.0", "password": "pw", "database": "keystone"}
+    assert Account(**desired).digest != Account(**{**desired, **changed}).digest

@@ -120,8 +120,8 @@ def test_a_data_directory_is_made_once_and_hides_no_database(site: Site, snapsho
     make = next(step for step in LAYER.contribute(site).steps if step.name == procedures.MAKE)
     assert make.unless is not None
     assert make.only_if is not None
-    assert make.unless.judge(snapshot, "node1").truth is done
-    assert make.only_if.judge(snapshot, "node1").truth is may
+    assert make.unless.evaluate(snapshot, "node1").truth is done
+    assert make.only_if.evaluate(snapshot, "node1").truth is may
 
 
 def test_a_database_with_older_files_is_restarted_before_it_is_needed(site: Site) -> None:
@@ -138,7 +138,7 @@ def test_accounts_are_made_where_it_runs(site: Site) -> None:
     accounts = next(step for step in LAYER.contribute(site).steps if step.name == procedures.ACCOUNTS)
     assert accounts.only_if is not None
     running = seen(data=health.Data(made=True, own=()), runs="node2")
-    assert [accounts.only_if.judge(running, node).truth for node in NODES] == [False, True]
+    assert [accounts.only_if.evaluate(running, node).truth for node in NODES] == [False, True]
 
 
 def test_a_refused_root_login_is_reported(site: Site) -> None:
@@ -148,7 +148,7 @@ def test_a_refused_root_login_is_reported(site: Site) -> None:
 
     def answers_on(node: str) -> bool | None:
         there = Snapshot({node: {health.ACCOUNTS: Accounts()}}, {})
-        return known.holds.judge(running.merged(there), "").truth
+        return known.holds.evaluate(running.merged(there), "").truth
 
     assert (answers_on("node1"), answers_on("node2")) == (False, True)
 
@@ -219,7 +219,7 @@ def test_existing_databases_are_moved_from_the_named_node(
     assert step.only_if is not None
     told = Snapshot({node: {health.DATA: health.Data(made=False, own=own), DEVICES: {"mysql": SIDE}}
                      for node, own in (("node1", one), ("node2", other))}, {})
-    assert step.only_if.judge(told, "node1").truth is may
+    assert step.only_if.evaluate(told, "node1").truth is may
 
 
 def test_existing_data_must_name_a_controller(guide: Cluster) -> None:
@@ -317,5 +317,6 @@ def test_a_server_finds_its_rows_where_they_were_moved(tool: str, tmp_path: Path
                 "INSERT INTO glance.images VALUES (1), (2);\n")
     mysql_data.move(source, volume)
     ids = "SELECT id FROM glance.images ORDER BY id"
-    say(volume, f"INSERT INTO glance.images VALUES (3);\n{ids} INTO OUTFILE '{tmp_path}/rows';\n")  # noqa: S608
+    say(volume,
+        f"INSERT INTO glance.images VALUES (3);\n{ids} INTO OUTFILE '{tmp_path}/rows';\n")  # noqa: S608
     assert (tmp_path / "rows").read_text().split() == ["1", "2", "3"]

@@ -129,7 +129,7 @@ def bootstrap_allowed(site: Site, snapshot: Snapshot) -> tuple[bool | None, bool
     step = next(step for step in procedures.steps(site) if step.name == procedures.ALLOW_BOOTSTRAP)
     assert step.unless is not None
     assert step.only_if is not None
-    return step.unless.judge(snapshot, "ctl1").truth, step.only_if.judge(snapshot, "ctl1").truth
+    return step.unless.evaluate(snapshot, "ctl1").truth, step.only_if.evaluate(snapshot, "ctl1").truth
 
 
 def test_the_first_bootstrap_needs_every_member_known_and_empty(site: Site) -> None:
@@ -180,10 +180,10 @@ def test_a_member_that_would_lose_databases_is_not_started(
          for name, seen in zip(MEMBERS, members, strict=True) if seen},
         {name: Gone("off") for name, seen in zip(MEMBERS, members, strict=True) if not seen})
     assert start.only_if is not None
-    assert start.only_if.judge(snapshot, "ctl1").truth is allowed
+    assert start.only_if.evaluate(snapshot, "ctl1").truth is allowed
     assert restart.only_if is not None
     if None not in members:   # without one of them the others' state forbids a restart anyway
-        assert restart.only_if.judge(snapshot, "ctl1").truth is allowed
+        assert restart.only_if.evaluate(snapshot, "ctl1").truth is allowed
     assert "would replace them" in start.refusal
     assert "would replace them" in restart.refusal
 
@@ -195,18 +195,19 @@ def test_the_databases_of_another_galera_cluster_are_not_replaced(site, uuid, me
     joiner = {**USED, health.HISTORY: health.History(False, True, uuid), foreign_data.MEMBER: member}
     start, _ = mariadb_steps(site)
     snapshot = Snapshot({"ctl1": joiner, "ctl2": ours, "ctl3": ours}, {})
-    assert start.only_if.judge(snapshot, "ctl1").truth is allowed
+    assert start.only_if.evaluate(snapshot, "ctl1").truth is allowed
 
 
 def test_the_recovery_daemon_is_checked_by_its_unit(site: Site) -> None:
     """The health endpoint answers whether or not it runs."""
     part = LAYER.contribute(site)
-    guard = next(each for each in part.services if each.unit == artifacts.GUARD_UNIT)
-    probe = next(each for each in part.probes if each.name == health.GUARD)
-    assert probe.requests["ctl2"] == UnitFacts((artifacts.GUARD_UNIT,))
+    guard = next(each for each in part.services if each.unit == artifacts.WATCHDOG_UNIT)
+    probe = next(each for each in part.probes if each.name == health.WATCHDOG)
+    assert probe.requests["ctl2"] == UnitFacts((artifacts.WATCHDOG_UNIT,))
     for state, truth in (("active", True), ("failed", False)):
-        seen = {health.GUARD: probe.parse({artifacts.GUARD_UNIT: {"active": state}}), health.STATE: SERVES}
-        assert guard.ready.holds.judge(Snapshot({"ctl2": seen}, {}), "ctl2").truth is truth
+        seen = {health.WATCHDOG: probe.parse({artifacts.WATCHDOG_UNIT: {"active": state}}),
+                health.STATE: SERVES}
+        assert guard.ready.holds.evaluate(Snapshot({"ctl2": seen}, {}), "ctl2").truth is truth
 
 
 def mariadb_steps(site: Site) -> tuple[Step, Step]:
@@ -239,11 +240,11 @@ def answer(**status: str) -> JsonValue:
 
 
 def failing(states: dict[str, health.DatabaseState], *, guard: bool = True, free: int = 9) -> set[str]:
-    values = {node: {health.STATE: state, health.ACCOUNTS: health.Accounts({}, "ok"), health.GUARD: guard,
+    values = {node: {health.STATE: state, health.ACCOUNTS: health.Accounts({}, "ok"), health.WATCHDOG: guard,
                      health.QUERY: health.Capacity(free, "NONE")}
               for node, state in states.items()}
     return {item.name for item in health.invariants(MEMBERS)
-            if item.holds.judge(Snapshot(values, {}), "").truth is not True}
+            if item.holds.evaluate(Snapshot(values, {}), "").truth is not True}
 
 
 def test_every_invariant_can_fail(site: Site) -> None:
@@ -276,7 +277,7 @@ def test_every_invariant_can_fail(site: Site) -> None:
 
 def test_a_member_that_is_not_serving_says_why() -> None:
     down = health.DatabaseState(serving=False, reason="mariadbd has not answered for 2.0 s")
-    said = health.SERVING.judge(Snapshot({"ctl1": {health.STATE: down}}, {}), "ctl1").because
+    said = health.SERVING.evaluate(Snapshot({"ctl1": {health.STATE: down}}, {}), "ctl1").because
     assert said == ("ctl1: database.state.serving is false, expected true: "
                     "mariadbd has not answered for 2.0 s")
 

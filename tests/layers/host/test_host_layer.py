@@ -44,12 +44,12 @@ def test_kernel_settings_come_from_the_timers(site: Site) -> None:
 
 
 def test_running_kernel_is_compared_setting_by_setting(site: Site) -> None:
-    wanted = artifacts.kernel(site.timers)
-    running = "\n".join(f"{name} = {value}" for name, value in wanted.items())
+    desired = artifacts.kernel(site.timers)
+    running = "\n".join(f"{name} = {value}" for name, value in desired.items())
 
     def same(stdout: str) -> bool | None:
         snapshot = Snapshot({"ctl1": {health.KERNEL: health.parse_kernel({"stdout": stdout})}}, {})
-        return health.kernel_as(wanted).judge(snapshot, "ctl1").truth
+        return health.kernel_as(desired).evaluate(snapshot, "ctl1").truth
 
     assert same(running) is True
     assert same(running.replace("ip_nonlocal_bind = 1", "ip_nonlocal_bind = 0")) is False
@@ -114,9 +114,9 @@ def test_a_node_without_a_time_source_is_reported(
     values = {name: {health.CLOCK: health.parse_clock({"stdout": line}) if line else Absent("no answer")}
               for name, line in zip(("ctl1", "ctl2", "ctl3"), told, strict=True)}
     (invariant,) = [each for each in LAYER.contribute(site).invariants if "time source" in each.name]
-    judged = invariant.holds.judge(Snapshot(values, {}), "")
-    assert judged.truth is truth
-    assert why in judged.because
+    evaluated = invariant.holds.evaluate(Snapshot(values, {}), "")
+    assert evaluated.truth is truth
+    assert why in evaluated.because
     assert invariant.severity is Severity.WARNING
 
 

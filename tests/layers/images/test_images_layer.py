@@ -69,8 +69,8 @@ def test_a_volume_that_another_member_knows_is_not_made_again(site: Site) -> Non
     create = next(step for step in procedures.steps(site, ImagesSpec()) if step.name == procedures.CREATE)
     assert create.only_if is not None
     none = health.Volume(created=False, started=False, peers=0, mounted=False, copies=0, pending=0)
-    assert create.only_if.judge(_seen(dict.fromkeys(NODES, none)), "ctl1").truth is True
-    assert create.only_if.judge(_seen({"ctl1": none, "ctl2": none, "ctl3": WELL}), "ctl1").truth is False
+    assert create.only_if.evaluate(_seen(dict.fromkeys(NODES, none)), "ctl1").truth is True
+    assert create.only_if.evaluate(_seen({"ctl1": none, "ctl2": none, "ctl3": WELL}), "ctl1").truth is False
 
 
 def test_files_in_a_brick_or_below_the_mount_are_refused(site: Site) -> None:
@@ -78,8 +78,8 @@ def test_files_in_a_brick_or_below_the_mount_are_refused(site: Site) -> None:
     mount = next(each for each in procedures.services(site) if each.unit == artifacts.MOUNT_UNIT)
     none = dict.fromkeys(NODES, health.Volume(False, False, peers=0, mounted=False, copies=0, pending=0))
     for guard in (create.only_if, mount.may_start):
-        assert guard.judge(_seen(none), "ctl1").truth is True
-        assert guard.judge(_seen(none, "/old/image"), "ctl1").truth is False
+        assert guard.evaluate(_seen(none), "ctl1").truth is True
+        assert guard.evaluate(_seen(none, "/old/image"), "ctl1").truth is False
 
 
 def _seen(volumes: dict[str, health.Volume], entry: str = "nothing") -> Snapshot:
@@ -91,7 +91,7 @@ def _seen(volumes: dict[str, health.Volume], entry: str = "nothing") -> Snapshot
                                                            (3, False, False)])
 def test_a_majority_of_bricks_is_needed(copies: int, mounted: bool, usable: bool) -> None:
     volume = health.Volume(created=True, started=True, peers=2, mounted=mounted, copies=copies, pending=0)
-    assert health.usable(3).judge(_seen({"ctl1": volume}), "ctl1").truth is usable
+    assert health.usable(3).evaluate(_seen({"ctl1": volume}), "ctl1").truth is usable
 
 
 def test_the_scripts_output_is_parsed() -> None:

@@ -44,16 +44,16 @@ def seen(remote: Remote, record: Record | None) -> Snapshot:
     (OFF, EARLIER, "stonith_admin --reboot cmp1", True),
 ])
 def test_the_reason_says_what_becomes_of_the_instances(remote, record, words, may_return):
-    judged = Watched(CONTROLLERS).judge(seen(remote, record), "cmp1")
-    assert judged.truth is (remote is ONLINE)
-    assert words in judged.because
-    assert NoRecoveryDue(CONTROLLERS, "cmp1").judge(seen(remote, record), "").truth is may_return
+    evaluated = Watched(CONTROLLERS).evaluate(seen(remote, record), "cmp1")
+    assert evaluated.truth is (remote is ONLINE)
+    assert words in evaluated.because
+    assert NoRecoveryDue(CONTROLLERS, "cmp1").evaluate(seen(remote, record), "").truth is may_return
 
 
 def test_nothing_is_known_without_a_quorate_controller():
     silent = Snapshot({"ctl2": {STATES: Absent("no quorum")}}, {"ctl1": Gone("off")})
-    assert Watched(CONTROLLERS).judge(silent, "cmp1").truth is None
-    assert NoRecoveryDue(CONTROLLERS, "cmp1").judge(silent, "").truth is None
+    assert Watched(CONTROLLERS).evaluate(silent, "cmp1").truth is None
+    assert NoRecoveryDue(CONTROLLERS, "cmp1").evaluate(silent, "").truth is None
 
 
 @pytest.mark.parametrize(("computes", "registered", "in_nova", "holds"), [
@@ -61,4 +61,4 @@ def test_nothing_is_known_without_a_quorate_controller():
     ((), True, False, False)])
 def test_the_segment_has_the_computes_that_nova_knows(computes, registered, in_nova, holds):
     snapshot = seen(ONLINE, replace(EARLIER, registered=registered, in_nova=in_nova))
-    assert Registered(CONTROLLERS, computes).judge(snapshot, "").truth is holds
+    assert Registered(CONTROLLERS, computes).evaluate(snapshot, "").truth is holds

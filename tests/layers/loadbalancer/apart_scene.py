@@ -38,10 +38,10 @@ def alive() -> bool:
         asked.close()
 
 
-def until(wanted: bool, within_s: float) -> float | None:
+def until(desired: bool, within_s: float) -> float | None:
     begun = time.monotonic()
     while time.monotonic() - begun < within_s:
-        if alive() is wanted:
+        if alive() is desired:
             return time.monotonic() - begun
         time.sleep(0.05)
     return None

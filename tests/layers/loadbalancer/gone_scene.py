@@ -42,12 +42,12 @@ def ask(path: str) -> http.client.HTTPConnection:
 
 def main() -> None:
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
-    places = len(MEMBERS) * int(Path(sys.argv[1]).with_name("at_once").read_text())
+    paths = len(MEMBERS) * int(Path(sys.argv[1]).with_name("at_once").read_text())
     for member in MEMBERS:
         listen(member, 5000, Keystone)
     with haproxy(3.5):
         staying = []
-        for _ in range(places):
+        for _ in range(paths):
             staying.append(ask("/first"))
             assert Keystone.arrived.acquire(timeout=30), Keystone.asked
         leaving = [ask("/leaves") for _ in range(LEAVING)]

@@ -59,8 +59,8 @@ def client(results: list[tuple[int, str]], stop: threading.Event) -> None:
 
 
 def wait_for_more(results: list[tuple[int, str]], number: int) -> None:
-    wanted = len(results) + number
-    assert handover.wait(lambda: len(results) >= wanted, time.monotonic() + 30), results
+    desired = len(results) + number
+    assert handover.wait(lambda: len(results) >= desired, time.monotonic() + 30), results
 
 
 def systemctl() -> Path:

@@ -21,10 +21,10 @@ SCRIPTS = Path(vrrp_quorum.__file__).with_name("node")
 TIMEOUT_S = 30
 
 
-def until(seen: Callable[[], object], wanted: object) -> None:
+def until(seen: Callable[[], object], desired: object) -> None:
     end_s = time.monotonic() + TIMEOUT_S
-    while (last := seen()) != wanted:
-        assert time.monotonic() < end_s, f"not {wanted} but {last}"
+    while (last := seen()) != desired:
+        assert time.monotonic() < end_s, f"not {desired} but {last}"
         time.sleep(0.05)
 
 

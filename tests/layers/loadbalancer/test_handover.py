@@ -88,5 +88,6 @@ def test_the_writer_moves_before_its_restart_if_another_member_is_up(served: Sit
     steps = maintenance.before_restart(site)["mariadb.service"]
     balancer = health.Balancer(down, (), {"database": "ctl3"})
     snapshot = Snapshot({"ctl1": {health.VIPS: ("internal",), health.HAPROXY: balancer}}, {})
-    assert [node for node, step in steps.items() if not step.unless.judge(snapshot, "ctl1").truth] == ["ctl3"]
-    assert steps["ctl3"].only_if.judge(snapshot, "ctl1").truth is can_move
+    assert [node
+            for node, step in steps.items() if not step.unless.evaluate(snapshot, "ctl1").truth] == ["ctl3"]
+    assert steps["ctl3"].only_if.evaluate(snapshot, "ctl1").truth is can_move

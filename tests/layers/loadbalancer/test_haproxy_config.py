@@ -23,8 +23,8 @@ Lines = list[tuple[str, ...]]
 
 def lines_of(site: Site, kind: str, name: str = "", node: str = "ctl1") -> Lines:
     document = haproxy.parse(artifacts.haproxy_text(site, site.cluster.node(node)))
-    wanted = (name,) if name else ()
-    found = [item.lines for item in document.sections if (item.kind, item.arguments) == (kind, wanted)]
+    desired = (name,) if name else ()
+    found = [item.lines for item in document.sections if (item.kind, item.arguments) == (kind, desired)]
     return list(found[0])
 
 

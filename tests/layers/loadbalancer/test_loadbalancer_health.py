@@ -56,8 +56,8 @@ def snapshot(site: Site, vips: dict[str, tuple[str, ...]] | None = None, gone: t
     return Snapshot(values, {name: Gone("no route") for name in gone})
 
 
-def judged(site: Site, look: Snapshot) -> dict[str, bool | None]:
-    return {item.name: item.holds.judge(look, "").truth for item in LAYER.contribute(site).invariants}
+def evaluated(site: Site, look: Snapshot) -> dict[str, bool | None]:
+    return {item.name: item.holds.evaluate(look, "").truth for item in LAYER.contribute(site).invariants}
 
 
 def test_haproxy_statistics_are_parsed(site: Site) -> None:
@@ -132,7 +132,7 @@ def test_the_vrrp_state_is_read_from_its_file() -> None:
 
 
 def test_a_healthy_cluster_satisfies_every_invariant(site: Site) -> None:
-    assert set(judged(site, snapshot(site)).values()) == {True}
+    assert set(evaluated(site, snapshot(site)).values()) == {True}
 
 
 @pytest.mark.parametrize(("note", "truth"), [(b"\n", True), (b"ctl2 ctl3\n", False)])
@@ -141,7 +141,7 @@ def test_quorum_daemons_must_hear_each_other(site: Site, note: bytes, truth: boo
     unheard = probe.parse({"content": base64.b64encode(note).decode()})
     look = Snapshot({name: {vrrp_quorum.UNHEARD: unheard if name == "ctl1" else ()} for name in EVERYBODY},
                     {})
-    assert judged(site, look)["the VRRP quorum daemons hear each other"] is truth
+    assert evaluated(site, look)["the VRRP quorum daemons hear each other"] is truth
 
 
 ONE_HOLDER = "exactly one node holds the address internal (192.168.42.101)"
@@ -150,23 +150,23 @@ ONE_HOLDER = "exactly one node holds the address internal (192.168.42.101)"
 @pytest.mark.parametrize(("vips", "truth"), [
     ({"ctl1": ("internal",)}, True), ({}, False), ({"ctl1": ("internal",), "ctl3": ("internal",)}, False)])
 def test_exactly_one_node_holds_a_vip(site: Site, vips: dict[str, tuple[str, ...]], truth: bool) -> None:
-    assert judged(site, snapshot(site, vips))[ONE_HOLDER] is truth
+    assert evaluated(site, snapshot(site, vips))[ONE_HOLDER] is truth
 
 
 def test_a_node_that_cannot_be_reached_may_hold_it_too(site: Site) -> None:
-    assert judged(site, snapshot(site, gone=("ctl3",)))[ONE_HOLDER] is None
+    assert evaluated(site, snapshot(site, gone=("ctl3",)))[ONE_HOLDER] is None
 
 
 def test_balancers_that_disagree_about_the_writer_are_found(site: Site) -> None:
     other = health.Balancer((), (), {"database": "ctl1"})
     name = "all HAProxies send database to the same member"
-    assert judged(site, snapshot(site, ctl1=other))[name] is False
-    assert judged(site, snapshot(site, ctl1=Absent("refused")))[name] is None
+    assert evaluated(site, snapshot(site, ctl1=other))[name] is False
+    assert evaluated(site, snapshot(site, ctl1=Absent("refused")))[name] is None
 
 
 def test_a_member_that_one_balancer_sees_down_is_found(site: Site) -> None:
     seen = running(site, "ctl3", with_member("messaging", "ctl1", "DOWN"))
-    found = judged(site, snapshot(site, ctl3=seen))
+    found = evaluated(site, snapshot(site, ctl3=seen))
     assert [name for name, truth in found.items() if truth is False] == ["every HAProxy sees every member up"]
 
 
@@ -197,22 +197,22 @@ class TestGate:
 
     def test_it_is_not_back_while_one_haproxy_has_it_down(self, site: Site) -> None:
         look = snapshot(site, ctl2=balancer(site, with_member("keystone", "ctl3", "DOWN 1/2")))
-        judgement = self.KEYSTONE.judge(look, "ctl3")
-        assert judgement.truth is False
-        assert judgement.because == "ctl2: HAProxy has keystone/ctl3 marked down"
-        assert self.KEYSTONE.judge(look, "ctl1").truth is True
+        evaluation = self.KEYSTONE.evaluate(look, "ctl3")
+        assert evaluation.truth is False
+        assert evaluation.because == "ctl2: HAProxy has keystone/ctl3 marked down"
+        assert self.KEYSTONE.evaluate(look, "ctl1").truth is True
 
     def test_a_stopped_haproxy_is_ignored(self, site: Site) -> None:
-        assert self.KEYSTONE.judge(snapshot(site, ctl2=Absent("refused")), "ctl3").truth is True
+        assert self.KEYSTONE.evaluate(snapshot(site, ctl2=Absent("refused")), "ctl3").truth is True
 
     def test_a_haproxy_without_the_listener_is_ignored(self, site: Site) -> None:
         without = "\n".join(line for line in ANSWER.split("\n") if not line.startswith("keystone,"))
         seen = balancer(site, without)
         assert seen.unknown == ("keystone",)
-        assert self.KEYSTONE.judge(snapshot(site, ctl2=seen), "ctl3").truth is True
+        assert self.KEYSTONE.evaluate(snapshot(site, ctl2=seen), "ctl3").truth is True
 
     def test_an_unreachable_balancer_makes_it_unknown(self, site: Site) -> None:
-        assert self.KEYSTONE.judge(snapshot(site, gone=("ctl2",)), "ctl3").truth is None
+        assert self.KEYSTONE.evaluate(snapshot(site, gone=("ctl2",)), "ctl3").truth is None
 
     def test_every_unit_behind_a_listener_waits_for_it(self, site: Site) -> None:
         assert {unit: gate.part.listener for unit, gate in LAYER.contribute(site).gates.items()
@@ -223,16 +223,16 @@ WRITTEN = "every HAProxy runs its installed configuration"
 
 
 def test_a_haproxy_that_kept_its_old_configuration_is_found(site: Site) -> None:
-    found = judged(site, snapshot(site, ctl2=balancer(site)))
+    found = evaluated(site, snapshot(site, ctl2=balancer(site)))
     assert [name for name, truth in found.items() if truth is False] == [WRITTEN]
-    assert judged(site, snapshot(site, ctl2=Absent("refused")))[WRITTEN] is None
+    assert evaluated(site, snapshot(site, ctl2=Absent("refused")))[WRITTEN] is None
 
 
 def test_a_file_that_is_not_installed_yet_does_not_fail_the_invariant(site: Site) -> None:
     look = snapshot(site, ctl2=balancer(site))
     values = {name: dict(seen) for name, seen in look.values.items()}
     values["ctl2"][procedures.CONFIGURATIONS] = procedures.Configurations("0" * 64, "")
-    assert judged(site, Snapshot(values, {}))[WRITTEN] is True
+    assert evaluated(site, Snapshot(values, {}))[WRITTEN] is True
 
 
 def test_a_reload_is_done_only_when_each_runs_its_own_file(site: Site) -> None:
@@ -240,10 +240,10 @@ def test_a_reload_is_done_only_when_each_runs_its_own_file(site: Site) -> None:
     assert service.effective is not None
     ctl2 = running(site, "ctl2")
     look = snapshot(site, ctl1=ctl2, ctl2=ctl2)
-    assert [service.effective.judge(look, name).truth for name in EVERYBODY] == [False, True, True]
-    assert service.effective.judge(snapshot(site, ctl1=Absent("refused")), "ctl1").truth is None
+    assert [service.effective.evaluate(look, name).truth for name in EVERYBODY] == [False, True, True]
+    assert service.effective.evaluate(snapshot(site, ctl1=Absent("refused")), "ctl1").truth is None
     assert service.others_ok is not None   # while the others still run the old configuration
-    assert service.others_ok.judge(snapshot(site, ctl2=balancer(site)), "ctl1").truth is True
+    assert service.others_ok.evaluate(snapshot(site, ctl2=balancer(site)), "ctl1").truth is True
 
 
 @real_haproxy.needed

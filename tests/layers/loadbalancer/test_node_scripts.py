@@ -142,10 +142,10 @@ def test_haproxy_says_that_it_is_cut_off(site: Site, tmp_path: Path) -> None:
     text = real_haproxy.loading(artifacts.haproxy_text(site, site.cluster.node("ctl1")))
     (tmp_path / "haproxy.cfg").write_text("".join(
         line for line in text.splitlines(keepends=True) if not line.strip().startswith(NOT_HERE)))
-    wanted = {(200, False): True, (503, True): True, (503, False): False}
+    desired = {(200, False): True, (503, True): True, (503, False): False}
     with ThreadPoolExecutor() as at_once:
-        ended = list(at_once.map(lambda each: beside_haproxy(tmp_path, *each), wanted))
-    assert [done.returncode == 0 for done in ended] == list(wanted.values()), ended
+        ended = list(at_once.map(lambda each: beside_haproxy(tmp_path, *each), desired))
+    assert [done.returncode == 0 for done in ended] == list(desired.values()), ended
 
 
 def beside_haproxy(folder: Path, own_database: int, reaches: bool) -> subprocess.CompletedProcess[str]:

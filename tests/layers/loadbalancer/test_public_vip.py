@@ -53,7 +53,7 @@ def test_verify_wants_two_vips_of_one_network_on_one_node(public_site, held, tru
     snapshot = Snapshot({name: {health.VIPS: vips}
                          for name, vips in zip(public_site.controllers, held, strict=True)}, {})
     (together,) = [each for each in LAYER.contribute(public_site).invariants if "same node" in each.name]
-    assert together.holds.judge(snapshot, "").truth is truth
+    assert together.holds.evaluate(snapshot, "").truth is truth
 
 
 @pytest.mark.skipif(not shutil.which("keepalived") or os.getuid() != 0,
@@ -97,4 +97,4 @@ def test_keepalived_reloads_while_its_peers_lack_the_new_instance(public_site, s
     [service] = (each for each in LAYER.contribute(public_site).services if "keepalived" in each.unit)
     facts = {f"{health.VRRP}.{name}": state for name, state in states.items()}
     seen = Snapshot(dict.fromkeys(public_site.controllers, facts), {})
-    assert service.others_ok.judge(seen, "ctl1").truth is reloads
+    assert service.others_ok.evaluate(seen, "ctl1").truth is reloads

@@ -103,7 +103,7 @@ def test_corosync_starts_its_device_and_waits_for_the_vote(own: Site) -> None:
     assert {arbitrator.START_QNETD, arbitrator.GIVE_MEMBERS} <= {
         *service(own, artifacts.COROSYNC_UNIT).needs}
     quorate = Snapshot({"node1": {QUORUM: Quorum(True, 3, 2, 2, Vote.WITHHELD)}}, {})
-    assert service(own, artifacts.COROSYNC_UNIT).ready.holds.judge(quorate, "node1").truth is False
+    assert service(own, artifacts.COROSYNC_UNIT).ready.holds.evaluate(quorate, "node1").truth is False
 
 
 def test_the_vote_adds_no_delay_and_fencing_needs_none(own: Site) -> None:
@@ -134,7 +134,7 @@ def test_a_removed_arbitrators_client_stops_after_corosync_restarts(own: Site) -
     assert step.unless is not None
     for enabled, gone in (("enabled", False), ("disabled", True), ("", True)):
         left = probe.parse({"corosync-qdevice.service": {"enabled": enabled}})
-        assert step.unless.judge(Snapshot({"node1": {probe.name: left}}, {}), "node1").truth is gone
+        assert step.unless.evaluate(Snapshot({"node1": {probe.name: left}}, {}), "node1").truth is gone
 
 
 def test_an_external_arbitrator_uses_the_given_certificate(elsewhere: Site) -> None:
@@ -192,11 +192,11 @@ def test_a_member_is_restarted_only_while_the_votes_of_the_rest_are_enough(
     if device is not None:
         values[answers.DEVICE] = device
     look = Snapshot({"node2": values}, {})
-    assert arbitrator.SPARE.judge(look, "node2").truth is allowed
+    assert arbitrator.SPARE.evaluate(look, "node2").truth is allowed
     guard = service(own, artifacts.COROSYNC_UNIT).others_ok
     assert guard is not None
     links = {answers.LINKS: answers.Links(2, ())}
-    assert guard.judge(Snapshot({"node2": {**values, **links}}, {}), "node1").truth is allowed
+    assert guard.evaluate(Snapshot({"node2": {**values, **links}}, {}), "node1").truth is allowed
 
 
 @pytest.mark.parametrize(("reply", "told"), [

@@ -15,7 +15,7 @@ RESOURCES = Resources(
     primitives=(Primitive("p_a", "systemd:a", {"one": "1", "two": "2"}, (Operation("monitor", 10, 20),)),
                 Primitive("p_b", "systemd:b")),
     groups=(Group("g", ("p_a", "p_b")),))
-WANTED = cib_load.read(cib.emit(Configuration((Property("stonith-enabled", "true"),), RESOURCES)))
+DESIRED = cib_load.read(cib.emit(Configuration((Property("stonith-enabled", "true"),), RESOURCES)))
 IN_FORCE = """
 <cib epoch="7" num_updates="3" admin_epoch="0" have-quorum="1" dc-uuid="1"><configuration>
   <crm_config><cluster_property_set id="cib-bootstrap-options">
@@ -39,7 +39,7 @@ def effective(constraint: str = "") -> cib_load.Element:
 
 
 def test_order_and_ids_that_only_xml_needs_make_no_difference() -> None:
-    assert cib_load.differences(effective(), WANTED) == []
+    assert cib_load.differences(effective(), DESIRED) == []
 
 
 def test_the_digest_is_of_all_that_is_configured_and_of_nothing_else() -> None:
@@ -53,7 +53,7 @@ def test_a_set_that_crm_resource_has_emptied_makes_no_difference() -> None:
     """As after ``--restart`` of a group's member."""
     def with_group(meta: str) -> list[str]:
         now = IN_FORCE.replace('<group id="g">', f'<group id="g">{meta}') % ""
-        return cib_load.differences(cib_load.read(now), WANTED)
+        return cib_load.differences(cib_load.read(now), DESIRED)
 
     assert with_group('<meta_attributes id="g-meta_attributes"/>') == []
     assert with_group('<meta_attributes id="g-meta_attributes"><nvpair id="t" name="target-role" '
@@ -62,7 +62,7 @@ def test_a_set_that_crm_resource_has_emptied_makes_no_difference() -> None:
 
 def test_what_differs_is_named() -> None:
     left_over = '<rsc_location id="cli-ban-g-on-ctl1" rsc="g" node="ctl1" score="-INFINITY"/>'
-    assert cib_load.differences(effective(left_over), WANTED) == ["cli-ban-g-on-ctl1 is left over"]
+    assert cib_load.differences(effective(left_over), DESIRED) == ["cli-ban-g-on-ctl1 is left over"]
     other = Resources(primitives=(RESOURCES.primitives[1], RESOURCES.primitives[0]),
                       groups=(Group("g", ("p_b", "p_a")),))
     swapped = cib_load.read(cib.emit(Configuration((Property("no-quorum-policy", "stop"),), other)))
@@ -72,12 +72,12 @@ def test_what_differs_is_named() -> None:
 
 def test_what_others_wrote_stays() -> None:
     """A standby, Pacemaker's own properties, and the mark that keeps old data from being promoted."""
-    made = cib_load.merged(effective('<rsc_location id="old" rsc="g" node="ctl1" score="1"/>'), WANTED)
+    made = cib_load.merged(effective('<rsc_location id="old" rsc="g" node="ctl1" score="1"/>'), DESIRED)
     found = {each.get("id") for each in made.iter() if each.get("id")}
     assert {"drbd-fence-by-handler-mysql-ms", "nodes-1-standby", "x1"} <= found
     assert "old" not in found
     assert (made.get("epoch"), made.get("num_updates"), made.get("have-quorum")) == ("8", "0", "1")
-    assert cib_load.differences(made, WANTED) == []
+    assert cib_load.differences(made, DESIRED) == []
 
 
 def test_unmanaged_resources_stay_unmanaged() -> None:
@@ -88,7 +88,7 @@ def test_unmanaged_resources_stay_unmanaged() -> None:
         '<nvpair id="m1" name="is-managed" value="false"/></meta_attributes></primitive>'
         '<meta_attributes id="g-meta_attributes"><nvpair id="m2" name="maintenance" value="true"/>'
         '<nvpair id="t" name="target-role" value="Stopped"/></meta_attributes>'))
-    assert cib_load.differences(now, WANTED) == ["g differs"]   # for its target role
+    assert cib_load.differences(now, DESIRED) == ["g differs"]   # for its target role
     changed = Resources(RESOURCES.primitives, (Group("g", ("p_a", "p_b"), {"priority": "1"}),))
     want = cib_load.read(cib.emit(Configuration((Property("stonith-enabled", "true"),), changed)))
     made = cib_load.merged(now, want)

@@ -25,15 +25,15 @@ def made() -> QuorumCertificates:
 @pytest.fixture
 def brought(tool: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Import:
     """The script's exit code for this role and content, and the database's path."""
-    places = {role: (tmp_path / role / "nssdb", *rest[:-1], "root")
-              for role, (_, *rest) in import_certificates.PLACES.items()}
-    monkeypatch.setattr(import_certificates, "PLACES", places)
+    paths = {role: (tmp_path / role / "nssdb", *rest[:-1], "root")
+             for role, (_, *rest) in import_certificates.PLACES.items()}
+    monkeypatch.setattr(import_certificates, "PLACES", paths)
 
     def bring(role: str, content: str) -> tuple[int, Path]:
         bundle = tmp_path / "bundle.pem"
         bundle.write_bytes(content.encode())
         monkeypatch.setattr(sys, "argv", ["import_certificates.py", role, str(bundle)])
-        return import_certificates.main(), places[role][0]
+        return import_certificates.main(), paths[role][0]
 
     return bring
 

@@ -14,7 +14,7 @@ import pytest
 from fournines.artifacts import cib, corosync
 from fournines.artifacts.pacemaker import Level
 from fournines.blueprint.contribution import Exchange, SecretKind
-from fournines.blueprint.predicate import Judgement
+from fournines.blueprint.predicate import Evaluation
 from fournines.blueprint.requests import Run
 from fournines.blueprint.resources import (
     LOAD_RESOURCES,
@@ -149,7 +149,7 @@ def test_devices_have_levels_and_never_run_on_their_target(fenced: Site) -> None
 
 
 def test_no_password_is_in_the_configuration_or_in_device_parameters(fenced: Site) -> None:
-    whole = procedures.wanted(fenced)
+    whole = procedures.desired(fenced)
     told = [request.stdin for step in procedures.steps(fenced) for requests in step.do.values()
             for request in requests if isinstance(request, Run)]
     assert "bmc-password" not in whole + "".join(told)
@@ -181,10 +181,10 @@ def to_be_tried(site: Site, after: Site) -> list[str]:
     told = {each["name"]: each["digest"] for each in json.loads(request.stdin)["devices"]}
     seen = Snapshot({name: {FENCING: SelfTests(fencing.digests(after))} for name in NODES}, {})
     assert step.unless is not None
-    words = " ".join(step.unless.judge(seen, name).because for name in ("ctl1", "ctl3"))
-    assert health.proven(site, NODES).judge(seen, "").truth is ("has not tested" not in words)
+    words = " ".join(step.unless.evaluate(seen, name).because for name in ("ctl1", "ctl3"))
+    assert health.proven(site, NODES).evaluate(seen, "").truth is ("has not tested" not in words)
     noted = Snapshot({name: {FENCING: SelfTests(told)} for name in NODES}, {})
-    assert step.unless.judge(noted, "ctl1").truth is True   # the script records what the probe expects
+    assert step.unless.evaluate(noted, "ctl1").truth is True   # the script records what the probe expects
     return sorted(name for name in told if name in words)
 
 
@@ -234,7 +234,7 @@ def test_resources_are_loaded_after_their_prerequisites(fenced: Site) -> None:
     assert needs[LOAD_SERVICES] == (LOAD_RESOURCES, "api: make the tables")
     pacemaker = procedures.services(asked)[1]
     assert procedures.TEST_FENCING in pacemaker.needs
-    told = json.loads(procedures.wanted(asked))
+    told = json.loads(procedures.desired(asked))
     assert [("p_keystone" in told[which]) for which in ("early", "whole")] == [False, True]
     assert LOAD_SERVICES not in {step.name for step in procedures.steps(fenced)}
 
@@ -255,49 +255,49 @@ def view(*placed: Placed, online: tuple[str, ...] = NODES, offline: tuple[str, .
     return {RESOURCES: Placements(quorate, "ctl1", online, offline, placed)}
 
 
-def judged(values: Mapping[str, Mapping[str, object]]) -> bool | None:
+def evaluated(values: Mapping[str, Mapping[str, object]]) -> bool | None:
     gone = {name: Gone("powered off") for name in NODES if name not in values}
-    return runs_on_one("p", NODES).judge(Snapshot(values, gone), "").truth
+    return runs_on_one("p", NODES).evaluate(Snapshot(values, gone), "").truth
 
 
 def test_a_single_instance_is_known_after_a_node_was_fenced() -> None:
     there = Placed("p", "ctl2", "Started")
-    assert judged(dict.fromkeys(NODES, view(there))) is True
+    assert evaluated(dict.fromkeys(NODES, view(there))) is True
     survivors = dict.fromkeys(NODES[1:], view(there, online=NODES[1:], offline=("ctl1",)))
-    assert judged(survivors) is True
+    assert evaluated(survivors) is True
     lost = dict.fromkeys(NODES[1:], view(there, online=NODES[1:]))   # not fenced yet: it may run there too
-    assert judged(lost) is None
+    assert evaluated(lost) is None
     minority = dict.fromkeys(NODES[1:], view(there, online=NODES[1:], offline=("ctl1",), quorate=False))
-    assert judged(minority) is None
+    assert evaluated(minority) is None
 
 
 def test_a_node_without_quorum_still_reports_its_own_resources() -> None:
     """What a minority keeps running is a second instance, whatever the majority believes."""
     majority = view(Placed("p", "ctl2", "Started"), online=NODES[1:], offline=("ctl1",))
     cut = view(Placed("p", "ctl1", "Started"), online=("ctl1",), quorate=False)
-    assert judged({"ctl1": cut, "ctl2": majority, "ctl3": majority}) is False
+    assert evaluated({"ctl1": cut, "ctl2": majority, "ctl3": majority}) is False
 
 
 def test_a_failed_resource_is_unknown() -> None:
     """It has neither started successfully, nor is it known to be stopped."""
     failed, healthy = Placed("p", "ctl1", "Started", failed=True), Placed("p", "ctl2", "Started")
-    assert judged(dict.fromkeys(NODES, view(failed))) is None
-    assert judged(dict.fromkeys(NODES, view(failed, healthy))) is None
-    assert judged(dict.fromkeys(NODES, view(healthy))) is True
+    assert evaluated(dict.fromkeys(NODES, view(failed))) is None
+    assert evaluated(dict.fromkeys(NODES, view(failed, healthy))) is None
+    assert evaluated(dict.fromkeys(NODES, view(healthy))) is True
 
 
 def test_a_role_is_told_apart() -> None:
     snapshot = Snapshot({"ctl1": view(Placed("p", "ctl1", "Unpromoted"))}, {})
-    assert Runs("p", NODES).judge(snapshot, "ctl1").truth is True
-    assert Runs("p", NODES, "Promoted").judge(snapshot, "ctl1").truth is False
+    assert Runs("p", NODES).evaluate(snapshot, "ctl1").truth is True
+    assert Runs("p", NODES, "Promoted").evaluate(snapshot, "ctl1").truth is False
 
 
 def test_no_member_is_touched_while_another_is_lost() -> None:
     states = {"ctl1": "online", "ctl2": "unclean", "ctl3": "online"}
     snapshot = Snapshot({"ctl1": {PACEMAKER: Pacemaker(True, "ctl1", states, (), (), {})}}, {})
-    assert health.Online().judge(snapshot, "ctl1").truth is True
-    assert health.Online(none_lost=True).judge(snapshot, "ctl1").truth is False
-    assert health.Online().judge(snapshot, "ctl2").truth is None
+    assert health.Online().evaluate(snapshot, "ctl1").truth is True
+    assert health.Online(none_lost=True).evaluate(snapshot, "ctl1").truth is False
+    assert health.Online().evaluate(snapshot, "ctl2").truth is None
 
 
 @pytest.mark.parametrize(("said", "truths"), [
@@ -308,7 +308,7 @@ def test_members_have_one_dc_and_one_configuration(
     seen = Snapshot({node: {PACEMAKER: Pacemaker(True, word, {}, (), (), {}),
                             CONFIGURATION: Difference((), (), (), word)}
                      for node, word in zip(NODES, said, strict=True)}, {})
-    assert [each.holds.judge(seen, "").truth for each in health.invariants(fenced)
+    assert [each.holds.evaluate(seen, "").truth for each in health.invariants(fenced)
             if each.name.startswith("all members")] == truths
 
 
@@ -319,14 +319,14 @@ def test_forgotten_maintenance_mode_is_reported(fenced: Site) -> None:
     online = Pacemaker(True, "ctl1", dict.fromkeys(NODES, "online"), (), (), {})
     off, one = replace(online, maintenance=True), replace(online, unmanaged=("p_ip_internal",))
 
-    def judge(seen: Pacemaker, **other: Pacemaker) -> Judgement:
+    def evaluate(seen: Pacemaker, **other: Pacemaker) -> Evaluation:
         values = {node: {PACEMAKER: other.get(node, seen)} for node in NODES}
-        return managed.holds.judge(Snapshot(values, {}), "")
+        return managed.holds.evaluate(Snapshot(values, {}), "")
 
-    assert judge(online).truth is True
-    assert (judge(off).truth, judge(off).because) == (
+    assert evaluate(online).truth is True
+    assert (evaluate(off).truth, evaluate(off).because) == (
         False, "the cluster property maintenance-mode is true, so nothing is recovered")
-    assert (judge(online, ctl2=one).truth, judge(one).because) == (
+    assert (evaluate(online, ctl2=one).truth, evaluate(one).because) == (
         False, "Pacemaker does not manage p_ip_internal")
 
 

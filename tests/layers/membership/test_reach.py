@@ -62,7 +62,7 @@ def test_an_unresponsive_gateway_is_reported(rc: int, truth: bool) -> None:
     answered = probe.parse({"rc": rc, "stdout": "", "stderr": ""})
     told = {node: {probe.name: answered} for node in pair.controllers}
     _, invariant = reach.invariants(pair, "forget")
-    assert invariant.holds.judge(Snapshot(told, {}), "node1").truth is truth
+    assert invariant.holds.evaluate(Snapshot(told, {}), "node1").truth is truth
     assert invariant.severity is Severity.WARNING
 
 

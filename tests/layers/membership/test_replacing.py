@@ -50,7 +50,8 @@ def test_corosync_is_reloaded_only_for_nodes_that_are_not_connected(
     seen = nodelist.parse_nodelist(printed(text.replace(edit, ""), ONE, other, joined=joined))
     change = nodelist.live_change(replace(guide_site, joining=frozenset({"node2"})))
 
-    assert change.applies.judge(Snapshot({"node1": {nodelist.RUNNING: seen}}, {}), "node1").truth is reloads
+    assert change.applies.evaluate(Snapshot({"node1": {nodelist.RUNNING: seen}}, {}),
+                                   "node1").truth is reloads
 
 
 def test_the_reload_first_leaves_the_joining_node_out(guide_site: Site, tmp_path: Path) -> None:
@@ -102,7 +103,7 @@ def test_the_former_node_must_be_fenced(
                                answers.PACEMAKER: view}}, {})
     work = departure.forget(guide_site, replaced(guide_site, "node2"))
 
-    assert [each.name for each in work.requires if not each.holds.judge(seen, "").truth] == refused
+    assert [each.name for each in work.requires if not each.holds.evaluate(seen, "").truth] == refused
 
 
 @pytest.mark.parametrize("disk", ["UpToDate", "Consistent", "Outdated", "Inconsistent", "Diskless"])
@@ -110,7 +111,7 @@ def test_only_an_up_to_date_replica_is_the_source(guide_site: Site, disk: str) -
     seen = Snapshot({"node1": {DEVICES: {"mysql": replace(REPLICA, disk=disk), "rabbitmq": REPLICA}}}, {})
     work = storage.forget(guide_site, replaced(guide_site, "node2"))
 
-    assert [each.holds.judge(seen, "").truth for each in work.requires] == [disk == "UpToDate", True]
+    assert [each.holds.evaluate(seen, "").truth for each in work.requires] == [disk == "UpToDate", True]
 
 
 def test_both_sides_cannot_be_replaced(guide_site: Site) -> None:

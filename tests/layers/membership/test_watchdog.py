@@ -72,12 +72,13 @@ def test_no_member_is_reset_while_the_arbitrator_decides(guarded: Site) -> None:
 def test_a_node_without_a_watchdog_is_refused_with_a_remedy(
         guarded: Site, present: dict[str, int], truth: bool) -> None:
     (arm,) = watchdog.steps(guarded)
-    snapshot = Snapshot({"node1": {answers.WATCHDOG_DEVICE: answers.parse_present(present)}}, {})  # type: ignore[arg-type]
+    snapshot = Snapshot({"node1": {answers.WATCHDOG_DEVICE: answers.parse_present(present)}},
+                        {})  # type: ignore[arg-type]
     assert arm.only_if is not None
-    assert arm.only_if.judge(snapshot, "node1").truth is truth
+    assert arm.only_if.evaluate(snapshot, "node1").truth is truth
     armed = snapshot.merged(Snapshot({"node1": {answers.SBD: answers.Sbd(enabled=True, running=True)}}, {}))
     assert arm.unless is not None
-    assert arm.unless.judge(armed, "node1").truth is truth   # not where the device is another one now
+    assert arm.unless.evaluate(armed, "node1").truth is truth   # not where the device is another one now
     assert "/dev/watchdog" in arm.refusal
     assert "remove fence_watchdog from fencing" in arm.refusal
 
@@ -106,7 +107,7 @@ def test_sbd_is_disabled_after_pacemaker_stops_relying_on_it(
     assert disarm.on is On.ROLLING
     seen = Snapshot({"node1": {answers.SBD: answers.Sbd(enabled=enabled, running=running)}}, {})
     assert disarm.unless is not None
-    assert disarm.unless.judge(seen, "node1").truth is done
+    assert disarm.unless.evaluate(seen, "node1").truth is done
 
 
 def test_lab_nodes_get_a_watchdog(guarded: Site) -> None:
@@ -170,7 +171,7 @@ def test_the_wait_is_raised_before_any_file_changes(guarded: Site, in_cib: str, 
     _, step = LAYER.contribute(guarded).checks
     seen = Snapshot({"node1": {answers.WATCHDOG_WAIT: answers.parse_seconds({"stdout": in_cib})}}, {})
     assert step.unless is not None
-    assert step.unless.judge(seen, "node1").truth is done
+    assert step.unless.evaluate(seen, "node1").truth is done
     assert step.do["node1"][0].describe().endswith("--name stonith-watchdog-timeout --update 16s")
 
 

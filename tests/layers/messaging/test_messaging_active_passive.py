@@ -94,12 +94,12 @@ def test_modules_are_linked_once_without_erlangs_core_applications(tmp_path: Pat
                  "usr/lib/rabbitmq/lib/rabbitmq_server-3.10.8/plugins/rabbit-3.10.8/ebin/mnesia.beam"):
         (tmp_path / path).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / path).write_bytes(b"")
-    wanted = rabbitmq_code.modules(tmp_path)
-    assert sorted(wanted) == ["mnesia.beam", "rabbit.app", "rabbit.beam"]
-    assert "erlang/lib/mnesia" in wanted["mnesia.beam"]
+    desired = rabbitmq_code.modules(tmp_path)
+    assert sorted(desired) == ["mnesia.beam", "rabbit.app", "rabbit.beam"]
+    assert "erlang/lib/mnesia" in desired["mnesia.beam"]
     directory = tmp_path / "code"
     assert rabbitmq_code.present(directory) == {}
     for _ in range(2):
-        rabbitmq_code.make(directory, wanted)
-        assert rabbitmq_code.present(directory) == wanted
+        rabbitmq_code.make(directory, desired)
+        assert rabbitmq_code.present(directory) == desired
     assert sorted(path.name for path in tmp_path.iterdir()) == ["code", "usr"]

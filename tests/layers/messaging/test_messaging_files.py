@@ -120,9 +120,9 @@ def test_the_same_cluster_gives_the_same_bytes(site: Site) -> None:
     assert LAYER.contribute(site).files == LAYER.contribute(site).files
 
 
-@pytest.mark.parametrize(("members", "wanted"), [(1, 1), (3, 3), (5, 5), (7, 5)])
-def test_a_quorum_queue_has_at_most_five_replicas(members: int, wanted: int) -> None:
-    assert artifacts.replicas(members) == wanted
+@pytest.mark.parametrize(("members", "desired"), [(1, 1), (3, 3), (5, 5), (7, 5)])
+def test_a_quorum_queue_has_at_most_five_replicas(members: int, desired: int) -> None:
+    assert artifacts.replicas(members) == desired
 
 
 def test_a_broker_waits_for_its_peers_longer_than_systemd_would(site: Site) -> None:

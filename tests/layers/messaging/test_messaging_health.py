@@ -32,12 +32,13 @@ def seen(text: str = READY, /, **changed: object) -> health.Broker:
 
 def snapshot(**brokers: object) -> Snapshot:
     found = {name: brokers.get(name, seen()) for name in MEMBERS}
-    return Snapshot({name: {health.BROKER: value, health.GUARD: True} for name, value in found.items()}, {})
+    return Snapshot({name: {health.BROKER: value, health.WATCHDOG: True} for name, value in found.items()},
+                    {})
 
 
 def broken(site: Site, state: Snapshot) -> set[str]:
-    judged = [verify_one(item, state) for item in LAYER.contribute(site).invariants]
-    return {item.invariant.name for item in judged if item.judgement.truth is not True}
+    evaluated = [verify_one(item, state) for item in LAYER.contribute(site).invariants]
+    return {item.invariant.name for item in evaluated if item.evaluation.truth is not True}
 
 
 def test_a_ready_broker_is_parsed() -> None:
@@ -68,7 +69,7 @@ def test_brokers_waiting_for_a_lost_peer_get_a_force_boot_hint(site: Site) -> No
     """After a total power loss they wait forever, even as a majority."""
     state = snapshot(ctl1=seen(BOOTING), ctl2=seen(BOOTING), ctl3=Absent("no answer"))
     remedies = [item.remedy for item in LAYER.contribute(site).invariants
-                if item.holds.judge(state, "").truth is False]
+                if item.holds.evaluate(state, "").truth is False]
     assert any("rabbitmqctl force_boot" in remedy for remedy in remedies)
 
 
@@ -103,13 +104,13 @@ def test_a_broker_restarts_only_while_all_others_are_healthy(
         site: Site, other: object, allowed: bool | None) -> None:
     service = next(item for item in LAYER.contribute(site).services if item.unit == "rabbitmq-server.service")
     assert service.others_ok is not None
-    assert service.others_ok.judge(snapshot(ctl3=other), "ctl1").truth is allowed
+    assert service.others_ok.evaluate(snapshot(ctl3=other), "ctl1").truth is allowed
 
 
 def test_a_broker_that_waits_for_its_own_restart_does_not_block_it(site: Site) -> None:
     service = next(item for item in LAYER.contribute(site).services if item.unit == "rabbitmq-server.service")
     assert service.others_ok is not None
-    assert service.others_ok.judge(snapshot(ctl1=seen(BOOTING)), "ctl1").truth is True
+    assert service.others_ok.evaluate(snapshot(ctl1=seen(BOOTING)), "ctl1").truth is True
 
 
 COMPLETE, RESTART = "messaging: complete the quorum queues", "messaging: restart rabbitmq-server.service"
@@ -129,11 +130,11 @@ def test_queues_are_completed_before_a_broker_is_restarted(site: Site) -> None:
 def test_a_missing_replica_blocks_the_restart_of_a_serving_broker(
         site: Site, own: object, allowed: bool) -> None:
     few = seen(incomplete=["/ q"])
-    judged = health.others_enough(site).judge(snapshot(ctl1=own, ctl2=few, ctl3=few), "ctl1")
-    assert judged.truth is allowed
+    evaluated = health.others_enough(site).evaluate(snapshot(ctl1=own, ctl2=few, ctl3=few), "ctl1")
+    assert evaluated.truth is allowed
     if not allowed:
         assert "too few replicas: / q (fournines apply adds them; if it cannot, rabbitmq-queues grow" in (
-            judged.because)
+            evaluated.because)
 
 
 @pytest.mark.parametrize(("ctl2", "ctl3", "chosen", "over"), [
@@ -148,7 +149,7 @@ def test_adding_replicas_does_not_wait_for_a_broker_that_is_down(
     (decision,) = decide(step, state)
     assert (decision.node if decision.verdict is DecisionKind.ACT else "") == chosen
     assert step.until is not None
-    assert step.until.holds.judge(state, "ctl1").truth is over
+    assert step.until.holds.evaluate(state, "ctl1").truth is over
 
 
 def test_a_hung_broker_is_not_chosen_to_add_replicas(site: Site) -> None:
@@ -163,7 +164,8 @@ def test_adding_replicas_is_not_refused_when_no_broker_responds(site: Site) -> N
     (step,) = [each for each in LAYER.contribute(site).steps if each.name == COMPLETE]
     (decision,) = decide(step, snapshot(**dict.fromkeys(MEMBERS, Absent("no answer"))))
     assert step.only_if is not None
-    assert step.only_if.judge(snapshot(**dict.fromkeys(MEMBERS, Absent("no answer"))), "ctl1").truth is True
+    assert step.only_if.evaluate(snapshot(**dict.fromkeys(MEMBERS, Absent("no answer"))),
+                                 "ctl1").truth is True
     assert (decision.node, decision.verdict) == ("ctl1", DecisionKind.ACT)
 
 
@@ -174,4 +176,4 @@ def test_a_single_broker_needs_no_replica_step(site: Site) -> None:
     service = next(item for item in part.services if item.unit == "rabbitmq-server.service")
     assert service.others_ok is not None
     assert service.before_change == ()
-    assert service.others_ok.judge(snapshot(ctl1=Absent("no answer")), "ctl1").truth is True
+    assert service.others_ok.evaluate(snapshot(ctl1=Absent("no answer")), "ctl1").truth is True

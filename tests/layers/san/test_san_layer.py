@@ -50,7 +50,7 @@ def verdict(snapshot: Snapshot, node: str = "node1") -> tuple[bool | None, bool 
     step, _ = procedures.steps((MYSQL,), NODES)
     assert step.unless is not None
     assert step.only_if is not None
-    return step.unless.judge(snapshot, node).truth, step.only_if.judge(snapshot, node).truth
+    return step.unless.evaluate(snapshot, node).truth, step.only_if.evaluate(snapshot, node).truth
 
 
 def test_a_file_system_is_mounted_by_its_group_alone(site: Site) -> None:
@@ -78,8 +78,8 @@ def test_a_node_that_sees_another_disk_does_not_record_it() -> None:
     make, record = procedures.steps((MYSQL,), NODES)
     for other in (BLANK, replace(MADE, uuid="b")):
         snapshot = seen(replace(MADE, made_here=True), MADE, other)
-        assert make.unless.judge(snapshot, "node1").truth is True
-        assert [record.only_if.judge(snapshot, node).truth for node in NODES] == [True, True, False]
+        assert make.unless.evaluate(snapshot, "node1").truth is True
+        assert [record.only_if.evaluate(snapshot, node).truth for node in NODES] == [True, True, False]
 
 
 def test_a_volume_in_use_is_not_formatted_while_a_node_is_down() -> None:
@@ -90,7 +90,7 @@ def test_a_volume_in_use_is_not_formatted_while_a_node_is_down() -> None:
 
 def test_only_one_node_may_mount_it() -> None:
     def free(*of_each: Seen | None) -> bool | None:
-        return MYSQL.free(NODES).judge(seen(*of_each), "node1").truth
+        return MYSQL.free(NODES).evaluate(seen(*of_each), "node1").truth
 
     assert free(MADE, MADE, MADE) is True
     assert free(MADE, replace(MADE, mounted=True), MADE) is False
@@ -100,12 +100,12 @@ def test_only_one_node_may_mount_it() -> None:
 def test_invariants() -> None:
     one, recorded, most = (each.holds for each in health.invariants((MYSQL,), NODES))
     used = replace(MADE, mounted=True)
-    assert [each.judge(seen(used, MADE, MADE), "node1").truth for each in (one, most)] == [True, True]
-    assert [each.judge(seen(used, used, MADE), "node1").truth for each in (one, most)] == [True, False]
-    assert one.judge(seen(used, MADE, BLANK), "node1").truth is False
-    assert most.judge(seen(used, MADE, None), "node1").truth is None
-    assert recorded.judge(seen(*[replace(MADE, recorded="a")] * 3), "node1").truth is True
-    assert recorded.judge(seen(MADE, MADE, replace(MADE, recorded="b")), "node1").truth is False
+    assert [each.evaluate(seen(used, MADE, MADE), "node1").truth for each in (one, most)] == [True, True]
+    assert [each.evaluate(seen(used, used, MADE), "node1").truth for each in (one, most)] == [True, False]
+    assert one.evaluate(seen(used, MADE, BLANK), "node1").truth is False
+    assert most.evaluate(seen(used, MADE, None), "node1").truth is None
+    assert recorded.evaluate(seen(*[replace(MADE, recorded="a")] * 3), "node1").truth is True
+    assert recorded.evaluate(seen(MADE, MADE, replace(MADE, recorded="b")), "node1").truth is False
 
 
 def test_invalid_volumes_are_refused() -> None:
@@ -139,7 +139,8 @@ def test_a_file_system_is_known_by_its_first_block(tmp_path: Path) -> None:
     assert shared_disk.facts_of(str(disk), "") == {
         "holds": "data: xfs", "filesystem": "xfs", "uuid": "00010203-0405-0607-0809-0a0b0c0d0e0f",
         "mounted": False}
-    assert shared_disk.facts_of("/nowhere", "")["holds"].startswith("unknown: ")   # type: ignore[attr-defined]
+    assert shared_disk.facts_of("/nowhere",
+                                "")["holds"].startswith("unknown: ")   # type: ignore[attr-defined]
     disk.write_bytes(bytes(8192))
     assert shared_disk.facts_of(str(disk), "")["holds"] == f"{disk} is no block device"
 

@@ -50,23 +50,23 @@ def test_only_a_blank_disk_is_overwritten(source, one, other, expected):
 
 
 def test_a_node_that_does_not_answer_makes_it_unknown():
-    assert NothingOverwritten(VOLUME, NODES).judge(snapshot(BLANK), "node1").truth is None
+    assert NothingOverwritten(VOLUME, NODES).evaluate(snapshot(BLANK), "node1").truth is None
 
 
 def test_only_the_confirmed_node_can_be_the_source():
     unconfirmed = step(VOLUME, "fill mysql from one side")
-    assert unconfirmed.only_if.judge(snapshot(BLANK, XFS), "node1").truth is False
+    assert unconfirmed.only_if.evaluate(snapshot(BLANK, XFS), "node1").truth is False
     fill = step(replace(VOLUME, existing_data="node2"), "fill mysql from one side")
     assert list(fill.do) == ["node2"]
-    assert fill.only_if.judge(snapshot(BLANK, XFS), "node2").truth is True
+    assert fill.only_if.evaluate(snapshot(BLANK, XFS), "node2").truth is True
 
 
 def test_a_replaced_disk_is_attached_and_a_failed_one_is_not():
     attach = step(VOLUME, "attach the new disk of mysql")
     replaced = snapshot(USED, replace(BLANK, disk="Diskless", peer_disk="UpToDate"))
-    assert attach.unless.judge(replaced, "node2").truth is False
-    assert attach.only_if.judge(replaced, "node2").truth is True
-    assert attach.unless.judge(snapshot(USED, replace(USED, disk="Diskless")), "node2").truth is True
+    assert attach.unless.evaluate(replaced, "node2").truth is False
+    assert attach.only_if.evaluate(replaced, "node2").truth is True
+    assert attach.unless.evaluate(snapshot(USED, replace(USED, disk="Diskless")), "node2").truth is True
 
 
 def test_capacity_leaves_room_for_the_metadata():

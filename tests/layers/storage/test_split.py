@@ -49,14 +49,14 @@ def test_the_relation_of_two_replicas(one: Device, other: Device, expected: Rela
 
 
 def test_a_split_is_reported_with_both_identifiers() -> None:
-    judged = OneHistory("mysql", NODES).judge(seen(ALONE, ALONE_TOO), "node1")
-    assert judged.truth is False
+    evaluated = OneHistory("mysql", NODES).evaluate(seen(ALONE, ALONE_TOO), "node1")
+    assert evaluated.truth is False
     for side in (ALONE, ALONE_TOO):
-        assert side.current in judged.because
-    assert judged.because.count(BEFORE) == 2
-    assert OneHistory("mysql", NODES).judge(seen(ALONE, SIDE), "node1").truth is True
+        assert side.current in evaluated.because
+    assert evaluated.because.count(BEFORE) == 2
+    assert OneHistory("mysql", NODES).evaluate(seen(ALONE, SIDE), "node1").truth is True
     gone = Snapshot({"node1": {health.DEVICES: {"mysql": SIDE}}}, {"node2": Gone("no route")})
-    assert OneHistory("mysql", NODES).judge(gone, "node1").truth is None
+    assert OneHistory("mysql", NODES).evaluate(gone, "node1").truth is None
 
 
 def test_only_the_discarded_replica_resyncs() -> None:

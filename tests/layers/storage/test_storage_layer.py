@@ -68,8 +68,8 @@ def verdicts(name: str, snapshot: Snapshot,
     steps = procedures.steps((MYSQL, RABBITMQ), NODES, settings or {})
     step = next(each for each in steps if each.name == name)
     assert step.unless is not None
-    return [(step.unless.judge(snapshot, node).truth,
-             step.only_if.judge(snapshot, node).truth if step.only_if else True) for node in NODES]
+    return [(step.unless.evaluate(snapshot, node).truth,
+             step.only_if.evaluate(snapshot, node).truth if step.only_if else True) for node in NODES]
 
 
 def test_the_resource_matches_the_ha_guide(site: Site) -> None:
@@ -151,9 +151,9 @@ def test_a_file_system_is_made_once_on_an_up_to_date_replica() -> None:
      ["both replicas of mysql are up to date"]),
 ])
 def test_invariants(one: health.Device, other: health.Device, broken: list[str]) -> None:
-    judged = {each.name: each.holds.judge(seen(one, other), "node1").truth
-              for each in invariants((MYSQL,), NODES)}
-    assert [name for name, truth in judged.items() if truth is not True] == broken
+    evaluated = {each.name: each.holds.evaluate(seen(one, other), "node1").truth
+                 for each in invariants((MYSQL,), NODES)}
+    assert [name for name, truth in evaluated.items() if truth is not True] == broken
 
 
 CIB = """<cib epoch="1" num_updates="0" admin_epoch="0" have-quorum="1" dc-uuid="1" crm_feature_set="3.16.1"
@@ -177,7 +177,7 @@ def test_a_stale_promotion_ban_is_reported(tool: str, tmp_path: Path) -> None:
                               capture_output=True, env={"CIB_file": str(tmp_path / "cib.xml")})
         view = parse_placements({"rc": 0, "stdout": said.stdout, "stderr": ""})
         shown = Snapshot({node: {RESOURCES: view} for node in NODES}, {})
-        return free.holds.judge(seen(one, other).merged(shown), "").truth
+        return free.holds.evaluate(seen(one, other).merged(shown), "").truth
 
     assert holds(bar, USED, USED) is False
     assert holds("", USED, USED) is True
@@ -188,16 +188,16 @@ def test_a_stale_promotion_ban_is_reported(tool: str, tmp_path: Path) -> None:
 def test_changed_settings_are_applied_to_a_running_volume(site: Site) -> None:
     """Not to a StandAlone one, which would reconnect, and not to a diskless one."""
     name = "storage: put the settings of mysql in force"
-    wanted = artifacts.options(site, StorageSpec((MYSQL,)))
-    assert wanted == wanted | {"ping-int": "1", "resync-rate": "102400k", "c-plan-ahead": "0",
-                               "c-min-rate": "25600k"}
-    now = replace(USED, settings={**wanted, "sndbuf-size": "0"})
-    old, of_before = replace(USED, settings={**wanted, "ping-int": "3"}), USED
-    assert verdicts(name, seen(now, BLANK), wanted) == [(True, True), (True, True)]
-    assert verdicts(name, seen(old, of_before), wanted) == [(False, True), (False, True)]
+    desired = artifacts.options(site, StorageSpec((MYSQL,)))
+    assert desired == desired | {"ping-int": "1", "resync-rate": "102400k", "c-plan-ahead": "0",
+                                 "c-min-rate": "25600k"}
+    now = replace(USED, settings={**desired, "sndbuf-size": "0"})
+    old, of_before = replace(USED, settings={**desired, "ping-int": "3"}), USED
+    assert verdicts(name, seen(now, BLANK), desired) == [(True, True), (True, True)]
+    assert verdicts(name, seen(old, of_before), desired) == [(False, True), (False, True)]
     parted = replace(old, connection="StandAlone")
-    assert verdicts(name, seen(parted, now), wanted) == [(False, False), (True, True)]
-    assert verdicts(name, seen(replace(old, disk="Diskless"), now), wanted) == [(True, True), (True, True)]
+    assert verdicts(name, seen(parted, now), desired) == [(False, False), (True, True)]
+    assert verdicts(name, seen(replace(old, disk="Diskless"), now), desired) == [(True, True), (True, True)]
 
 
 def test_the_scripts_output_is_parsed() -> None:
@@ -242,7 +242,7 @@ def test_a_restart_goes_on_to_the_other_node_when_this_one_could_take_over() -> 
         placements = Placements(quorate=True, dc="node2", online=NODES, offline=(), placed=placed)
         snapshot = Snapshot({node: {health.DEVICES: {"mysql": device}, RESOURCES: placements}
                              for node, device in zip(NODES, (one, USED), strict=True)}, {})
-        return health.back((MYSQL,), NODES).judge(snapshot, "node1").truth
+        return health.back((MYSQL,), NODES).evaluate(snapshot, "node1").truth
 
     whole = replace(USED, connection="Connected")
     assert back(whole, runs="node2") is True
@@ -250,7 +250,7 @@ def test_a_restart_goes_on_to_the_other_node_when_this_one_could_take_over() -> 
     assert back(replace(whole, connection="", disk="", peer_disk=""), runs="node2") is False
     assert back(replace(NEW, connection="SyncTarget"), runs="") is True   # made just now, and not loaded yet
     silent = Snapshot({node: {health.DEVICES: {"mysql": NEW}} for node in NODES}, {})
-    assert health.back((MYSQL,), NODES).judge(silent, "node1").truth is True
+    assert health.back((MYSQL,), NODES).evaluate(silent, "node1").truth is True
 
 
 def test_a_volume_without_a_service_is_mounted_after_its_promotion(site: Site) -> None:

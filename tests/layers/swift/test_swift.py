@@ -171,7 +171,7 @@ def test_the_rings_change_only_when_that_is_safe(opened):
     old = Rings(1, "a", "another layout", installed=True)
 
     def allowed(*arguments, **options):
-        return build.only_if.judge(seen(*arguments, **options), "ctl1").truth
+        return build.only_if.evaluate(seen(*arguments, **options), "ctl1").truth
 
     assert allowed(Rings(), devices=EMPTY)
     assert allowed(old)
@@ -190,18 +190,18 @@ def test_an_unfinished_rebalance_continues_once_the_data_have_moved(opened):
     waiting = replace(done, balanced=False)
     due = replace(waiting, may_rebalance=True)
     for step in map(blueprint.step, (procedures.BUILD, procedures.DISTRIBUTE)):
-        truths = [step.unless.judge(snapshot, "ctl1").truth for snapshot in (
+        truths = [step.unless.evaluate(snapshot, "ctl1").truth for snapshot in (
             seen(done), seen(waiting), seen(due, handoffs=1), seen(due), seen(replace(done, layout="old")))]
         assert truths == [True, True, True, False, False]
 
 
 def test_a_node_with_older_or_edited_rings_copies_them():
     newest, has = Rings(2, "a", "", installed=True), health.HasNewestRings(("ctl1", "ctl2", "ctl3"))
-    assert has.judge(seen(newest), "sto1").truth
-    assert has.judge(seen(Rings()), "sto1").truth
-    assert has.judge(seen(Rings(), ctl3=newest), "sto1").because == "sto1: has ring generation 0 of 2"
-    assert has.judge(seen(newest, sto1=replace(newest, installed=False)), "sto1").truth is False
-    assert has.judge(seen(newest, ctl2=Absent("damaged")), "sto1").truth is None
+    assert has.evaluate(seen(newest), "sto1").truth
+    assert has.evaluate(seen(Rings()), "sto1").truth
+    assert has.evaluate(seen(Rings(), ctl3=newest), "sto1").because == "sto1: has ring generation 0 of 2"
+    assert has.evaluate(seen(newest, sto1=replace(newest, installed=False)), "sto1").truth is False
+    assert has.evaluate(seen(newest, ctl2=Absent("damaged")), "sto1").truth is None
 
 
 def test_a_node_with_other_rings_or_another_hash_is_refused(opened, tmp_path):
@@ -211,7 +211,7 @@ def test_a_node_with_other_rings_or_another_hash_is_refused(opened, tmp_path):
     def accepted():
         printed = subprocess.run(probe.requests["ctl1"].argv, cwd=tmp_path, capture_output=True, text=True)
         snapshot = Snapshot({"ctl1": {health.OWNER: probe.parse({"stdout": printed.stdout})}}, {})
-        return check.only_if.judge(snapshot, "ctl1").truth
+        return check.only_if.evaluate(snapshot, "ctl1").truth
 
     def put(path, content=""):
         (tmp_path / f"root{path}").parent.mkdir(parents=True, exist_ok=True)
@@ -235,7 +235,7 @@ def test_a_node_is_removed_only_if_its_data_are_elsewhere(opened):
 
     def truths(share, left):
         values = {**{node: {departure.SHARE: share} for node in NODES[:3]}, "sto1": {departure.LEFT: left}}
-        return [each.holds.judge(Snapshot(values, {}), "").truth
+        return [each.holds.evaluate(Snapshot(values, {}), "").truth
                 for each in departure.prepare(site, gone).requires]
 
     assert truths(departure.Share(["sto1"], 1), Handoffs(0)) == [True, True]

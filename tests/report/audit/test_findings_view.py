@@ -10,7 +10,7 @@ import pytest
 from rich.console import Console
 
 from fournines.audit.cloud import Cloud, File, Unread
-from fournines.audit.evaluate import Audit, judge
+from fournines.audit.evaluate import Audit, evaluate
 from fournines.audit.formats import read
 from fournines.audit.rule import RULES
 from fournines.report.audit.findings_view import show_audit, show_rule
@@ -31,7 +31,7 @@ def file(node: str) -> File:
 @pytest.fixture
 def audit() -> Audit:
     rules = [RULES[name] for name in ("AUD001", "HAP001", "HAP011")]
-    return judge(Cloud((file("ctl 1"), file("ctl2")), (Unread("/etc/ssl", "Permission denied"),)), rules)
+    return evaluate(Cloud((file("ctl 1"), file("ctl2")), (Unread("/etc/ssl", "Permission denied"),)), rules)
 
 
 def shown(audit: Audit) -> str:
@@ -65,7 +65,7 @@ def test_findings_are_shown_worst_first_and_once_for_all_nodes(audit: Audit) -> 
 
 
 def test_a_clean_audit_says_so() -> None:
-    assert "\nnothing found: 1 file of 1 node" in shown(judge(Cloud((file("a"),)), []))
+    assert "\nnothing found: 1 file of 1 node" in shown(evaluate(Cloud((file("a"),)), []))
 
 
 def test_a_rule_is_explained() -> None:

@@ -31,7 +31,8 @@ RESTART = "database: restart mariadb.service"
 def action(node: str) -> Action:
     return Action(RESTART, node, f"{node}: /etc/my.cnf has other content",
                   ("write /etc/my.cnf (0644 root:root)", "systemctl restart mariadb.service"), (CHANGE,),
-                  guard="database.state.serving is true (holds)", gate="database.state.serving is true",
+                  precondition="database.state.serving is true (holds)",
+                  gate="database.state.serving is true",
                   words=Words("/etc/my.cnf has other content",
                               'on all others of ctl1, ctl2: database state reports "serving" (holds)',
                               'database state reports "serving" (within 60 s)'))

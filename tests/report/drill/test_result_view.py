@@ -21,7 +21,7 @@ from fournines.drills.model.settings import SQL_STANDING, TCP
 from fournines.drills.model.verdict import Verdict, merge
 from fournines.drills.run.series import Attempt, Series
 from fournines.drills.store.reader import read_result, read_run
-from fournines.drills.store.reevaluate import judged
+from fournines.drills.store.reevaluate import reevaluate
 from fournines.drills.store.writer import VERDICT, RunFolder
 from fournines.findings import Finding, Severity
 from fournines.report.drill.formatting import late_gaps, served_and_healthy
@@ -56,7 +56,7 @@ def result_of(*rows: Row, others: tuple[Verdict, ...] = ()) -> Result:
 
 
 def test_a_busy_return_does_not_hide_the_fault(tmp_path: Path) -> None:
-    result = replace(judged(disturbed(tmp_path, TCP, BOOT, BOOT)), folder=Path("runs/1"))
+    result = replace(reevaluate(disturbed(tmp_path, TCP, BOOT, BOOT)), folder=Path("runs/1"))
     assert shown(show_result, result) == """\
 ctl1 lost power. Every service was back within 2.6 s, and none of 1,220
 acknowledged writes was lost.
@@ -129,7 +129,7 @@ def test_an_old_run_has_one_verdict() -> None:
 
 def test_every_report_has_both_results(tmp_path: Path) -> None:
     folder = disturbed(tmp_path, TCP, BOOT, BOOT)
-    RunFolder(folder).write(VERDICT, judged(folder).as_data())
+    RunFolder(folder).write(VERDICT, reevaluate(folder).as_data())
     run, both = read_run(folder), "fault kept, return unknown"
     attempts = tuple(Attempt(number, run.result.drill, "", 0, "ctl1", None, "busy", run.name)
                      for number in (1, 2))

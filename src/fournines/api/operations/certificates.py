@@ -20,7 +20,7 @@ from fournines.blueprint.requests import Run, Unit, WriteFile
 from fournines.blueprint.steps import On, Step, files_of
 from fournines.cluster.needs import TLS_AUTHORITY
 from fournines.cluster.tls import authority, replacement
-from fournines.engine.steps.desired_state import FilesAsWanted, PathState
+from fournines.engine.steps.desired_state import FilesAsDesired, PathState
 from fournines.engine.steps.service_steps import writes
 from fournines.errors import Refused
 from fournines.layers import tls
@@ -149,8 +149,8 @@ def _install(new_ca: bool, context: Context) -> Work:
 
 def _writing(name: str, why: str, files: Mapping[str, Sequence[NodeFile]]) -> Step:
     return Step(name, On.EACH, {node: writes(items) for node, items in files.items()}, why,
-                unless=FilesAsWanted({node: tuple(map(PathState.wanted, items))
-                                      for node, items in files.items()}))
+                unless=FilesAsDesired({node: tuple(map(PathState.desired, items))
+                                       for node, items in files.items()}))
 
 
 def _trust_files(restart: Step) -> dict[str, NodeFile]:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from fournines.api.connection import Via, is_lab
 from fournines.api.context import Notify, Opened
-from fournines.lab.paths import Places
+from fournines.lab.paths import Paths
 
 if TYPE_CHECKING:
     from fournines.lab.lab import Lab
@@ -29,7 +29,7 @@ def predates_lab(opened: Opened, via: Via, began: str) -> bool:
     """Whether a run that began at this UTC time, in ISO format, was on the machines of an earlier lab."""
     if not is_lab(opened, via):
         return False
-    created = datetime.fromtimestamp(int(Places().lab(opened.cluster.name).key.stat().st_mtime), UTC)
+    created = datetime.fromtimestamp(int(Paths().lab(opened.cluster.name).key.stat().st_mtime), UTC)
     return began < created.strftime("%Y-%m-%dT%H:%M:%S")
 
 

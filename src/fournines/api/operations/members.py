@@ -142,4 +142,4 @@ def _record(found: Survey, after: Roster) -> Work:
     keepers = [name for name in found.copies if name in found.deployed]
     return Work((Step("members: update the record", On.EACH, dict.fromkeys(keepers, (after.request(),)),
                       "it tells apply which nodes are members",
-                      unless=Fact(roster.PROBE, "serial", wanted=after.serial)),), (roster.probe(keepers),))
+                      unless=Fact(roster.PROBE, "serial", desired=after.serial)),), (roster.probe(keepers),))

@@ -21,7 +21,7 @@ from fournines.api.operations.operation import Apply, Context, Local, Operation,
 from fournines.api.planning import plan_with_diffs
 from fournines.api.record import applied
 from fournines.api.record.changes import pending
-from fournines.api.record.guard import locked, refuse_outdated_store
+from fournines.api.record.precondition import locked, refuse_outdated_store
 from fournines.blueprint.operation import Work
 from fournines.durable import make_private_directory, write_durably
 from fournines.engine.apply import ActionOutcome

@@ -57,7 +57,7 @@ def stop_services(site: Site, departure: Departure) -> Work:
     work = Work()
     for title, units in _groups(site) if departure.running else ():
         probe = Probe(f"members.{title}", dict.fromkeys(departure.running, UnitFacts(units)), parse_running)
-        stopped = Fact(probe.name, wanted=())
+        stopped = Fact(probe.name, desired=())
         request = Run(("sh", "-c", _STOP, "sh", *units), timeout_s=_STOP_S)
         step = Step(title, On.EACH, dict.fromkeys(departure.running, (request,)),
                     "the node leaves the cluster", unless=stopped, until=Gate(stopped, 60.0))

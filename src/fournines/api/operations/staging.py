@@ -59,10 +59,10 @@ async def plan_now(context: Context, blueprint: Blueprint, work: Work) -> Plan:
 def plan_ahead(context: Context, blueprint: Blueprint) -> Plan:
     """Every step, for the preview of a later stage. Today's state says nothing about what it will need."""
     plan = make_plan(blueprint, Snapshot({}, {}), context.mask)
-    guards = {step.name: context.mask(str(step.only_if or "")) for step in blueprint.steps}
+    preconditions = {step.name: context.mask(str(step.only_if or "")) for step in blueprint.steps}
     return replace(plan, relied_on=(), waves=tuple(
         Wave(tuple(replace(step, actions=tuple(
-            replace(action, reason="if it is needed then", guard=guards[step.name], changes=())
+            replace(action, reason="if it is needed then", precondition=preconditions[step.name], changes=())
             for action in step.actions)) for step in wave.steps)) for wave in plan.waves))
 
 

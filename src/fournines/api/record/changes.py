@@ -8,14 +8,14 @@ from typing import TYPE_CHECKING
 
 from fournines import layers
 from fournines.api.record import applied, releases
-from fournines.blueprint.predicate import All, Either, Judgement
+from fournines.blueprint.predicate import All, Either, Evaluation, evaluate
 from fournines.blueprint.requests import Run
 from fournines.blueprint.steps import Gate, On, Step
 from fournines.cluster.changes.compare import Change, compare
 from fournines.cluster.file import version_of
 from fournines.engine import graph
 from fournines.engine.compile import Blueprint, chosen
-from fournines.engine.steps.desired_state import FilesAsWanted, PathState, Phase, UnitIn
+from fournines.engine.steps.desired_state import FilesAsDesired, PathState, Phase, UnitIn
 from fournines.errors import Refused
 
 if TYPE_CHECKING:
@@ -43,11 +43,11 @@ class Unconfirmed(Refused):
 class _NoneOutdated:
     """Each of these units is stopped, or has its current files."""
 
-    units: Mapping[str, FilesAsWanted]
+    units: Mapping[str, FilesAsDesired]
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
-        found = All(tuple(Either((UnitIn(unit, Phase.STOPPED), files))
-                          for unit, files in self.units.items())).judge(snapshot, node)
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
+        found = evaluate(All(tuple(Either((UnitIn(unit, Phase.STOPPED), files))
+                                   for unit, files in self.units.items())), snapshot, node)
         because = str(self) if found.truth else "services run with the former address"
         return found if found.truth is None else replace(found, because=f"{node}: {because}")
 
@@ -104,8 +104,8 @@ class Changes:
                     for service in layer.contribute(site).services]
         if not services:
             return None
-        moved = _NoneOutdated({each.unit: FilesAsWanted({
-            node: tuple(PathState.wanted(item) for item in blueprint.files[node] if item.path in each.files)
+        moved = _NoneOutdated({each.unit: FilesAsDesired({
+            node: tuple(PathState.desired(item) for item in blueprint.files[node] if item.path in each.files)
             for node in each.nodes}) for each in services})
         # Unchecked, because a service that the file adds has no unit yet.
         stop = Run(("systemctl", "stop", *(each.unit for each in services)), check=False, timeout_s=_STOP_S)

@@ -15,7 +15,7 @@ from fournines.api.connection import Via, is_lab, leave, transports_of, transpor
 from fournines.api.context import STORE_NAME, Notify, ignore, open_cluster, state_of
 from fournines.api.operations.backup.operator_files import is_below
 from fournines.api.record import applied
-from fournines.api.record.guard import objection
+from fournines.api.record.precondition import objection
 from fournines.cluster.identity import VARIABLE, Identity, identity_file, read_identity
 from fournines.cluster.secrets import decrypt_contents
 from fournines.durable import make_private_directory, write_durably

@@ -80,8 +80,8 @@ def unreached(cloud: Cloud) -> Hits:
     for cluster in clusters(cloud):
         membership = next((each for each in memberships(cloud) if each.file.node == cluster.node), None)
         address = next(cluster.of_type(*ADDRESSES), None)
-        looked = any(each.type in REACHING for each in cluster.primitives)
-        if membership is None or membership.links < 2 or looked or address is None:
+        monitored = any(each.type in REACHING for each in cluster.primitives)
+        if membership is None or membership.links < 2 or monitored or address is None:
             continue   # a node that loses its only link is fenced
         yield Hit(address.at,
                   f"{address.id} stays on a node that has lost its client link, because Corosync has "

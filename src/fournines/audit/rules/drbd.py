@@ -192,9 +192,10 @@ def does_not_fit(cloud: Cloud) -> Hits:
                     yield Hit(address.at, f"{resource.name} and {other.name} have the same address and port")
     for cluster in clusters(cloud) if names else ():
         for each in cluster.of_type("drbd"):
-            wanted = each.parameter("drbd_resource")
-            if wanted is not None and wanted.text not in names:
-                yield Hit(wanted.at, f"{each.id} is for the resource {wanted.text}, which is not configured")
+            desired = each.parameter("drbd_resource")
+            if desired is not None and desired.text not in names:
+                yield Hit(desired.at,
+                          f"{each.id} is for the resource {desired.text}, which is not configured")
 
 
 @rule("TOP003", Severity.ERROR, Effect.DATA, "Two nodes without a tiebreaker or fencing",

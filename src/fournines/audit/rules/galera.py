@@ -129,12 +129,12 @@ def _differences(server: Server, members: tuple[Server, ...]) -> Hits:
       source="Galera documentation, configuring the database server")
 def mandatory_options(cloud: Cloud) -> Hits:
     for server in _clustered(cloud):
-        for name, wanted in (("binlog_format", "row"), ("innodb_autoinc_lock_mode", "2"),
-                             ("default_storage_engine", "innodb")):
+        for name, desired in (("binlog_format", "row"), ("innodb_autoinc_lock_mode", "2"),
+                              ("default_storage_engine", "innodb")):
             option = server.option(name)
-            if option is not None and option.value.lower() != wanted:
-                yield Hit(option.at, f"{name} is {option.value}", fix=f"set {name} = {wanted}",
-                          change=new_value(name, option.value, wanted))
+            if option is not None and option.value.lower() != desired:
+                yield Hit(option.at, f"{name} is {option.value}", fix=f"set {name} = {desired}",
+                          change=new_value(name, option.value, desired))
         if server.option("innodb_autoinc_lock_mode") is None and server.whole and not server.is_percona:
             yield Hit(server.at, "innodb_autoinc_lock_mode is not set, and MariaDB defaults to 1",
                       Severity.WARNING, "set innodb_autoinc_lock_mode = 2",

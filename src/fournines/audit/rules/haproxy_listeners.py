@@ -142,9 +142,9 @@ def _timeouts(name: str) -> tuple[tuple[str, ...], ...]:
 def exposed_statistics(cloud: Cloud) -> Hits:
     for balancer in balancers(cloud):
         for proxy in balancer.proxies:
-            guards = (("stats", "auth"), ("stats", "http-request"), ("http-request", "auth"),
-                      ("http-request", "deny"), ("tcp-request",))
-            if any(proxy.setting(*words) for words in guards) or all(
+            protections = (("stats", "auth"), ("stats", "http-request"), ("http-request", "auth"),
+                           ("http-request", "deny"), ("tcp-request",))
+            if any(proxy.setting(*words) for words in protections) or all(
                     _local(bind.address) for bind in proxy.binds):
                 continue
             shown = proxy.setting("stats", "enable") or proxy.setting("stats", "uri")

@@ -221,10 +221,10 @@ def shallow_check(cloud: Cloud) -> Hits:
         for each in cluster.of_type("Filesystem"):
             levels = [monitor.settings.get("OCF_CHECK_LEVEL") for monitor in each.monitors]
             # Our agents check the disk themselves if their monitor is given the directory.
-            judged = any("directory" in monitor.settings for name in cluster.beside(each.id)
-                         if name in cluster.resources for monitor in cluster.resources[name].monitors)
-            if levels and not judged and not any(level is not None and level.text in ("10", "20")
-                                                 for level in levels):
+            evaluated = any("directory" in monitor.settings for name in cluster.beside(each.id)
+                            if name in cluster.resources for monitor in cluster.resources[name].monitors)
+            if levels and not evaluated and not any(level is not None and level.text in ("10", "20")
+                                                    for level in levels):
                 yield Hit(each.monitors[0].at,
                           f"the monitor of {each.id} checks that it is mounted, but not that it works",
                           change=Swap(r"(\bmonitor\b)", r"\1 OCF_CHECK_LEVEL=20"))

@@ -228,13 +228,13 @@ _KNOWN = frozenset((
     "ssl_options.fail_if_no_peer_cert", "default_queue_type", "max_message_size",
     "total_memory_available_override_value",
 ))
-_WELL_MEANT = {
+_INEFFECTIVE = {
     "vm_memory_high_watermark": "vm_memory_high_watermark.relative",
     "disk_free_limit": "disk_free_limit.absolute",
     "rabbit.cluster_partition_handling": "cluster_partition_handling", "kernel.net_ticktime": "net_ticktime",
     "partition_handling": "cluster_partition_handling", "ha_mode": "a policy", "ha-mode": "a policy",
 }
-_JUDGED_NAMES = 200   # per file; real ones have a few dozen
+_EVALUATED_NAMES = 200   # per file; real ones have a few dozen
 
 
 @rule("RMQ011", Severity.ERROR, Effect.OUTAGE, "A misspelt RabbitMQ setting",
@@ -245,8 +245,8 @@ def unknown_setting(cloud: Cloud) -> Hits:
     for broker in brokers(cloud):
         unknown = [setting for setting in broker.settings
                    if setting.name not in _KNOWN and setting.at.file.endswith(".conf")]
-        for setting in unknown[:_JUDGED_NAMES]:
-            meant = _WELL_MEANT.get(setting.name) or next(
+        for setting in unknown[:_EVALUATED_NAMES]:
+            meant = _INEFFECTIVE.get(setting.name) or next(
                 iter(get_close_matches(setting.name[:80], _KNOWN, 1, cutoff=0.93)), "")
             if meant:
                 yield Hit(setting.at, f"there is no setting {setting.name}; did you mean {meant}?")

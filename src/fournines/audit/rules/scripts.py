@@ -201,7 +201,7 @@ def one_member_only(cloud: Cloud) -> Hits:
       consequence="The node leaves the cluster and rejoins while clients are using it.",
       fix="run only SHOW STATUS LIKE 'wsrep%'",
       source="Galera documentation, wsrep_cluster_address", errata=("E151",))
-def changing_look(cloud: Cloud) -> Hits:
+def check_with_side_effects(cloud: Cloud) -> Hits:
     for at, text in statements(cloud):
         if re.search(r"set\s+global\s+wsrep_cluster_address", text, re.IGNORECASE):
             yield Hit(at, "SET GLOBAL wsrep_cluster_address disconnects the node")

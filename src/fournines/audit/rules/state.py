@@ -109,8 +109,8 @@ def unhealthy_replica(cloud: Cloud) -> Hits:
                               f"{each.name}: {peer.out_of_sync_kib} KiB are out of sync on {peer.name}")
 
 
-_WANTED = {"wsrep_cluster_status": "Primary", "wsrep_local_state": "4", "wsrep_ready": "ON",
-           "wsrep_connected": "ON"}
+_DESIRED = {"wsrep_cluster_status": "Primary", "wsrep_local_state": "4", "wsrep_ready": "ON",
+            "wsrep_connected": "ON"}
 
 
 def _members(cloud: Cloud) -> list[tuple[File, wsrep_status.Document]]:
@@ -128,10 +128,10 @@ def unhealthy_member(cloud: Cloud) -> Hits:
     expected = max((len(server.members) for server in servers(cloud)), default=0)
     uuids = Counter(entry.value for _, state in members if (entry := state.entry("wsrep_cluster_state_uuid")))
     for file, state in members:
-        for name, wanted in _WANTED.items():
+        for name, desired in _DESIRED.items():
             entry = state.entry(name)
-            if entry is not None and entry.value.lower() != wanted.lower():
-                yield Hit(file.at(entry.line), f"{name} is {entry.value}, and not {wanted}")
+            if entry is not None and entry.value.lower() != desired.lower():
+                yield Hit(file.at(entry.line), f"{name} is {entry.value}, and not {desired}")
         size, uuid = state.entry("wsrep_cluster_size"), state.entry("wsrep_cluster_state_uuid")
         if size is not None and size.value.isdecimal() and int(size.value[:9]) < max(expected, len(members)):
             yield Hit(file.at(size.line), f"it sees {size.value} of {max(expected, len(members))} members")

@@ -30,7 +30,7 @@ def value_warnings(cluster: Cluster) -> Iterator[Problem]:
         if option.value.secret or option.value.unchecked:
             continue
         kind, lines = _type_of(cluster, option), lines_of(option)
-        if wrong := next(((line, wanted) for line in lines if (wanted := expected(kind, line))), None):
+        if wrong := next(((line, desired) for line in lines if (desired := expected(kind, line))), None):
             value = "this value" if kind.type in ("URI", "Dict") else shown(wrong[0])   # may hold a token
             yield Problem(path,
                           f"{option} cannot be {value}: {option.service} fails when it reads the option",
@@ -82,8 +82,8 @@ def _collection(kind: OptionType, text: str) -> str:
         return "" if not text or text.partition(",")[0].find(":") > 0 else "KEY:VALUE pairs with commas"
     if kind.item is None or kind.item.type in ("List", "Dict"):
         return ""
-    wanted = (expected(kind.item, item) for item in text.rstrip(",").split(","))
-    return next((f"a list in which each item is {each}" for each in wanted if each), "")
+    desired = (expected(kind.item, item) for item in text.rstrip(",").split(","))
+    return next((f"a list in which each item is {each}" for each in desired if each), "")
 
 
 def _number(kind: OptionType, text: str) -> str:

@@ -116,8 +116,8 @@ def _every_network(draft: Draft) -> Iterator[Problem]:
         return   # a network is probably misnamed, which is reported separately
     for node in draft.nodes:
         for name in draft.networks:
-            wanted = name not in RESERVED and needs_address(draft, node, name)
-            if wanted and name not in node.meant:
+            desired = name not in RESERVED and needs_address(draft, node, name)
+            if desired and name not in node.meant:
                 network = draft.networks[name]
                 example = f", from {network[1]} to {network[-2]}" if network else ""
                 yield Problem(node.path, f"{called(node)} has no address in network {name}",

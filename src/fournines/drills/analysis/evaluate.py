@@ -96,8 +96,8 @@ def _held_it(evidence: Evidence) -> Observation:
     return Observation(True, "it held the address")
 
 
-def judge(evidence: Evidence, *, recover_within_s: float, slow_s: float,
-          predicted: Mapping[str, PredictedGap]) -> tuple[list[Verdict], list[Row], list[Finding]]:
+def evaluate(evidence: Evidence, *, recover_within_s: float, slow_s: float,
+             predicted: Mapping[str, PredictedGap]) -> tuple[list[Verdict], list[Row], list[Finding]]:
     """All verdicts, one row per path, and warnings for paths that were slower than predicted.
 
     If the fault's effect is not confirmed, the recovery verdicts are unknown. A lost write is still a

@@ -49,7 +49,7 @@ class Seen:
     """The samples of each VIP, by its name."""
 
 
-Judge = Callable[[Seen], tuple[bool | None, str]]
+Evaluator = Callable[[Seen], tuple[bool | None, str]]
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,11 +57,11 @@ class Expectation:
     """A parsed sentence."""
 
     text: str
-    judge: Judge
+    evaluate: Evaluator
 
     def verdict(self, seen: Seen) -> Verdict:
         """Whether it holds for the run."""
-        truth, because = self.judge(seen)
+        truth, because = self.evaluate(seen)
         return Verdict(self.text, truth, because)
 
 
@@ -90,7 +90,7 @@ def _seconds(text: str, words: str) -> float:
         raise DrillError(f"{words}: {text} {wrong.what}", hint=wrong.instead) from None
 
 
-def _within(what: str, limit_s: float, words: str) -> Judge:
+def _within(what: str, limit_s: float, words: str) -> Evaluator:
     if what == "exactly one node holds the address":
         return lambda seen: _one_holds(seen, limit_s)
     if named := re.fullmatch(r"exactly one node answers vip:(\S+)", what):

@@ -12,13 +12,13 @@ from fournines.drills.faults.kinds import hang, kill
 from fournines.drills.model.drill import Drill, Target
 from fournines.layers.api.agent_check import UNIT as AGENT_CHECK
 from fournines.layers.api.services.telemetry.ceilometer import UNIT as CEILOMETER
-from fournines.layers.cache.artifacts import GUARD_UNIT as CACHE_GUARD
-from fournines.layers.database.artifacts import GUARD_UNIT as DATABASE_GUARD
+from fournines.layers.cache.artifacts import WATCHDOG_UNIT as CACHE_WATCHDOG
 from fournines.layers.database.artifacts import HEALTH_UNIT as DATABASE_HEALTH
+from fournines.layers.database.artifacts import WATCHDOG_UNIT as DATABASE_WATCHDOG
 from fournines.layers.images.artifacts import GLUSTERD_UNIT, MOUNT_UNIT
-from fournines.layers.images.artifacts import GUARD_UNIT as COPY_GUARD
+from fournines.layers.images.artifacts import WATCHDOG_UNIT as COPY_WATCHDOG
 from fournines.layers.loadbalancer.vrrp_quorum import UNIT as VRRP_QUORUM
-from fournines.layers.messaging.artifacts import GUARD_UNIT as BROKER_GUARD
+from fournines.layers.messaging.artifacts import WATCHDOG_UNIT as BROKER_WATCHDOG
 from fournines.layers.network.artifacts import AGENTS
 
 _PORT_MAPPER = "epmd.service"   # socket-activated
@@ -27,11 +27,12 @@ _BRICK = "glusterfsd"           # started by glusterd, in the same unit
 _AUXILIARY = (
     Process("database-health", "the health endpoint of the database writer",
             Target.DATABASE_WRITER, DATABASE_HEALTH, "database", pattern=ACTIVE_ACTIVE),
-    Process("database-guard", "the watchdog that restarts an isolated database", Target.ONE, DATABASE_GUARD,
+    Process("database-guard", "the watchdog that restarts an isolated database", Target.ONE,
+            DATABASE_WATCHDOG,
             "database", pattern=ACTIVE_ACTIVE),
-    Process("broker-guard", "the watchdog that restarts an isolated broker", Target.ONE, BROKER_GUARD,
+    Process("broker-guard", "the watchdog that restarts an isolated broker", Target.ONE, BROKER_WATCHDOG,
             "messaging", pattern=ACTIVE_ACTIVE),
-    Process("cache-guard", "the watchdog that flushes a standby cache", Target.ONE, CACHE_GUARD, "cache",
+    Process("cache-guard", "the watchdog that flushes a standby cache", Target.ONE, CACHE_WATCHDOG, "cache",
             service="cache-guard"),
     Process("vip-witness", "the VRRP quorum daemon on the VIP holder",
             Target.VIP_HOLDER, VRRP_QUORUM, "loadbalancer", service="vip-witness", watched=True),
@@ -40,7 +41,7 @@ _AUXILIARY = (
     Process("api-errands", "the API agent-check on one controller", Target.ONE,
             AGENT_CHECK, "api", pattern=ACTIVE_ACTIVE),
     Process("glusterd", "glusterd on one controller", Target.ONE, GLUSTERD_UNIT, "images"),
-    Process("copy-guard", "the watchdog that restarts a dead brick", Target.ONE, COPY_GUARD,
+    Process("copy-guard", "the watchdog that restarts a dead brick", Target.ONE, COPY_WATCHDOG,
             "images"),
     Process("images-mount", "the GlusterFS mount on one controller", Target.ONE, MOUNT_UNIT,
             "images"),

@@ -30,21 +30,21 @@ class Fixture:
     def __init__(self, tenant: Session, admin: Session, progress: Callable[[str], None]) -> None:
         self._tenant, self._admin, self._progress = tenant, admin, progress
 
-    async def prepare(self, wanted: FixtureRequest) -> TenantSettings:
+    async def prepare(self, desired: FixtureRequest) -> TenantSettings:
         """The IDs, the floating IP and the volume's device. Raises ``ApiError`` or httpx.HTTPError."""
         found = TenantSettings()
-        if wanted.server:
-            server = await self._id_of(wanted.server)
-            found = replace(found, server_id=server, address=await self._address_of(server, wanted.server))
-        if wanted.template or wanted.instance:
-            found = replace(found, image_id=await self._image(wanted), flavor_id=await self._flavor(wanted),
+        if desired.server:
+            server = await self._id_of(desired.server)
+            found = replace(found, server_id=server, address=await self._address_of(server, desired.server))
+        if desired.template or desired.instance:
+            found = replace(found, image_id=await self._image(desired), flavor_id=await self._flavor(desired),
                             network_id=await self._network())
-        if wanted.instance:
+        if desired.instance:
             external = await self._router(found.network_id)
-            server = await self._server(found, wanted.public_key)
+            server = await self._server(found, desired.public_key)
             found = replace(found, server_id=server, address=await self._floating_ip(server, external))
             await self._await_ssh(found.address)   # a guest that is still booting may miss a new disk
-            if wanted.volume:
+            if desired.volume:
                 found = replace(found, device=await self._volume(server))
         return found
 
@@ -114,13 +114,13 @@ class Fixture:
                 return str(found["floatingips"][0]["floating_ip_address"])
         raise ApiError(f"the server {server} has no floating IP: see `openstack server add floating ip`")
 
-    async def _image(self, wanted: FixtureRequest) -> str:
+    async def _image(self, desired: FixtureRequest) -> str:
         api = self._tenant
-        if wanted.image:
-            images = ((await api.get("image", "/images", name=wanted.image))["images"]
-                      or (await api.get("image", "/images", id=wanted.image))["images"])
+        if desired.image:
+            images = ((await api.get("image", "/images", name=desired.image))["images"]
+                      or (await api.get("image", "/images", id=desired.image))["images"])
             if len(images) != 1:
-                raise ApiError(f"the project drills sees {len(images)} images named {wanted.image}: make "
+                raise ApiError(f"the project drills sees {len(images)} images named {desired.image}: make "
                                "one public, and give its ID to --image")
             return str(images[0]["id"])
         for image in await self._named("image", "images"):
@@ -130,18 +130,18 @@ class Fixture:
         self._progress("uploading the guest image")
         image = await api.request("POST", "image", "/images",
                                   {"name": NAME, "disk_format": "raw", "container_format": "bare"})
-        await api.upload(image["id"], _chunks(Path(wanted.image_file)))
+        await api.upload(image["id"], _chunks(Path(desired.image_file)))
         return str(image["id"])
 
     async def _flavors(self, name: str) -> list[Resource]:
         listed = (await self._tenant.get("compute", "/flavors"))["flavors"]
         return [flavor for flavor in listed if name in (flavor["id"], flavor["name"])]
 
-    async def _flavor(self, wanted: FixtureRequest) -> str:
-        if existing := await self._flavors(wanted.flavor or NAME):
+    async def _flavor(self, desired: FixtureRequest) -> str:
+        if existing := await self._flavors(desired.flavor or NAME):
             return str(existing[0]["id"])
-        if wanted.flavor:
-            raise ApiError(f"the project drills sees no flavor {wanted.flavor}: see `openstack flavor list`")
+        if desired.flavor:
+            raise ApiError(f"the project drills sees no flavor {desired.flavor}: see `openstack flavor list`")
         self._progress("creating the drills' flavor")
         created = await self._admin.request("POST", "compute", "/flavors",
                                             {"flavor": {"name": NAME, **FLAVOR}})

@@ -72,11 +72,11 @@ def of_http_error(error: HttpError) -> Outcome:
     return _HTTP[error]
 
 
-def of_http_status(status: int, wanted: int) -> Outcome:
+def of_http_status(status: int, desired: int) -> Outcome:
     """HAProxy sends 503 if it passed the request to no backend, and 4xx is a refusal. 500, 502 and 504 can
     follow a request that had its effect.
     """
-    if status == wanted:
+    if status == desired:
         return Outcome.OK
     return Outcome.FAIL if status == 503 or 400 <= status < 500 else Outcome.UNKNOWN
 

@@ -177,8 +177,8 @@ def _packets(reply: JsonValue) -> int | None:
 def of_machine(effect: Effect, power: str) -> Observation:
     """From the power state that the driver reports."""
     # A machine that was fenced meanwhile is "starting". Its earlier processes are gone all the same.
-    wanted = {Effect.IS_OFF: ("off", "starting"), Effect.IS_FROZEN: ("frozen",)}[effect]
-    return Observation(power in wanted, f"the lab reports that it is {power}")
+    desired = {Effect.IS_OFF: ("off", "starting"), Effect.IS_FROZEN: ("frozen",)}[effect]
+    return Observation(power in desired, f"the lab reports that it is {power}")
 
 
 def of_share(times: int) -> Observation:

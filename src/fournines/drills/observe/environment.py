@@ -219,8 +219,8 @@ def recheck_of(blueprint: Blueprint, nodes: Mapping[str, Node]) -> Recheck:
 
 def _health(checked: Sequence[Checked], snapshot: Snapshot) -> Health:
     wanting = [item for item in checked
-               if not item.judgement.truth and item.invariant.severity is Severity.ERROR]
-    violations = [item.judgement.because for item in wanting if item.judgement.truth is False]
+               if not item.evaluation.truth and item.invariant.severity is Severity.ERROR]
+    violations = [item.evaluation.because for item in wanting if item.evaluation.truth is False]
     return Health(tuple(item.finding for item in checked if item.finding is not None), snapshot,
                   bool(violations), tuple(item.invariant for item in wanting),
                   bool(violations) and all(map(_TIMEOUT.search, violations)))

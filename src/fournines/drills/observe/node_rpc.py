@@ -35,14 +35,14 @@ def say(line: str) -> None:
     os.write(1, line.encode() + b"\n")
 
 
-def connect(messaging: Any, wanted: dict[str, Any]) -> tuple[Any, Any]:
+def connect(messaging: Any, desired: dict[str, Any]) -> tuple[Any, Any]:
     """The transport, and its URL."""
     conf = import_module("oslo_config.cfg").CONF   # the library registers some options only on this one
-    conf(["--config-file", wanted["config"]])
+    conf(["--config-file", desired["config"]])
     url = messaging.TransportURL.parse(conf)
-    url.virtual_host = wanted["vhost"]
+    url.virtual_host = desired["vhost"]
     for host in url.hosts:
-        host.username, host.password = wanted["user"], wanted["password"]
+        host.username, host.password = desired["user"], desired["password"]
     transport = messaging.get_rpc_transport(conf, url=url)
     conf.set_override("rabbit_transient_queues_ttl", QUEUE_TTL_S, group="oslo_messaging_rabbit")
     return transport, url
@@ -61,17 +61,17 @@ def delete_queues(url: Any) -> None:
 
 def main() -> None:
     os.write(1, READY)
-    wanted = json.loads(sys.stdin.buffer.readline())
-    if wanted["site"]:
-        site.addsitedir(wanted["site"])
+    desired = json.loads(sys.stdin.buffer.readline())
+    if desired["site"]:
+        site.addsitedir(desired["site"])
     site.main()   # programs are started without the site packages
     messaging = import_module("oslo_messaging")
-    transport, url = connect(messaging, wanted)
+    transport, url = connect(messaging, desired)
     target = messaging.Target(topic=TOPIC, server=SERVER)
     server = messaging.get_rpc_server(transport, target, [Echo()], executor="threading")
     server.start()
     new_client = getattr(messaging, "get_rpc_client", None) or messaging.RPCClient   # before version 14.1
-    client = new_client(transport, messaging.Target(topic=TOPIC), timeout=wanted["timeout_s"])
+    client = new_client(transport, messaging.Target(topic=TOPIC), timeout=desired["timeout_s"])
     room = threading.BoundedSemaphore(MOST_CALLS)
 
     def call(value: str) -> None:

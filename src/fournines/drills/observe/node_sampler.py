@@ -178,10 +178,10 @@ WATCHERS = {DATABASE: watch_database, BROKERS: watch_brokers, COROSYNC: watch_co
 
 def main() -> None:
     os.write(1, READY)
-    wanted = json.loads(sys.stdin.buffer.readline())
-    for group, where in wanted.get("majorities", {}).items():
+    desired = json.loads(sys.stdin.buffer.readline())
+    for group, where in desired.get("majorities", {}).items():
         threading.Thread(target=WATCHERS[group], args=(where,), daemon=True).start()
-    told, mounts = listener(), wanted.get("mounts")
+    told, mounts = listener(), desired.get("mounts")
     before: list[str] | None = None
     due = time.monotonic()
     pending = b""
@@ -190,9 +190,9 @@ def main() -> None:
         if now >= due:
             mine = volumes(mounts, text_of(MOUNTS), text_of(DRBD)) if mounts else []
             quiet = not changed(told) and mine == before
-            say({"t": now, "held": held(wanted["addresses"], text_of(ROUTES)) + mine, "quiet": quiet})
+            say({"t": now, "held": held(desired["addresses"], text_of(ROUTES)) + mine, "quiet": quiet})
             before = mine
-            due = max(due + wanted["period_s"], now)   # skip missed samples
+            due = max(due + desired["period_s"], now)   # skip missed samples
             continue
         if select.select([0], [], [], due - now)[0]:
             piece = os.read(0, 4096)

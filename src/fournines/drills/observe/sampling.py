@@ -139,10 +139,10 @@ class Sampling:
                 await asyncio.gather(*(event.wait() for event in self._heard.values()))
         return tuple(node for node, event in self._heard.items() if not event.is_set())
 
-    async def follow(self, transport: Transport, wanted: Mapping[str, object]) -> None:
+    async def follow(self, transport: Transport, desired: Mapping[str, object]) -> None:
         """Sample one node until cancelled, and restart its sampler when it ends.
 
-        ``wanted`` is the sampler's first input line.
+        ``desired`` is the sampler's first input line.
         """
         self.sessions[transport.name] = []
         self._heard[transport.name] = asyncio.Event()
@@ -151,13 +151,13 @@ class Sampling:
             with contextlib.suppress(Unreachable, OSError, EOFError, ValueError, KeyError):
                 channel = await send_program(transport, source, READY, timeout_s=START_TIMEOUT_S)
                 try:
-                    await self._listen(transport.name, channel, wanted)
+                    await self._listen(transport.name, channel, desired)
                 finally:
                     await channel.close()
             await asyncio.sleep(RETRY_S)
 
-    async def _listen(self, node: str, channel: Channel, wanted: Mapping[str, object]) -> None:
-        channel.writer.write(json.dumps(wanted).encode() + b"\n")
+    async def _listen(self, node: str, channel: Channel, desired: Mapping[str, object]) -> None:
+        channel.writer.write(json.dumps(desired).encode() + b"\n")
         session, number = Session(), len(self.sessions[node])
         self.sessions[node].append(session)
         asking = asyncio.create_task(_compare_clocks(session, channel))
@@ -194,10 +194,10 @@ async def sampling(transports: Mapping[str, Transport], addresses: Sequence[str]
                    mounts: Mapping[str, str] = NOWHERE) -> AsyncIterator[Sampling]:
     """Sample the nodes in this context. ``mounts`` has the device of each volume's directory."""
     found = Sampling(record)
-    wanted = {"addresses": list(addresses), "mounts": dict(mounts), "period_s": PERIOD_S}
+    desired = {"addresses": list(addresses), "mounts": dict(mounts), "period_s": PERIOD_S}
     asked = {name: {group: where[name] for group, where in (majorities or {}).items() if name in where}
              for name in transports}
-    following = [asyncio.create_task(found.follow(transport, {**wanted, "majorities": asked[name]}),
+    following = [asyncio.create_task(found.follow(transport, {**desired, "majorities": asked[name]}),
                                      name=f"samples of {name}")
                  for name, transport in transports.items()]
     await asyncio.sleep(0)   # registers every node before the caller waits for samples

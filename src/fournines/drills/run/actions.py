@@ -9,7 +9,7 @@ from collections.abc import Awaitable, Callable, Iterable, Sequence
 from functools import partial
 from typing import TypeVar
 
-from fournines.blueprint.predicate import Judgement
+from fournines.blueprint.predicate import Evaluation
 from fournines.blueprint.requests import Failed, Reply, Request, Run, UnitFacts
 from fournines.drills.faults import effects, node_requests
 from fournines.drills.faults.effects import Observation, Running
@@ -81,9 +81,9 @@ async def _come_up(machine: Machine, *, may_be_fenced: bool) -> None:
     """Wait for the boot. The machine may be fenced meanwhile, which also turns it on again."""
     end_s = time.monotonic() + UP_TIMEOUT_S
 
-    async def is_on() -> Judgement:
+    async def is_on() -> Evaluation:
         power = await asyncio.to_thread(lambda: machine.power)
-        return Judgement(power != "off", f"its power is {power}")
+        return Evaluation(power != "off", f"its power is {power}")
 
     while True:
         try:
@@ -100,14 +100,14 @@ async def _answers_again(env: Environment, node: str) -> None:
 
     If it stays down, the next request reports that.
     """
-    async def answers() -> Judgement:
+    async def answers() -> Evaluation:
         try:
             (reply,) = await env.nodes[node].ask([UnitFacts((PACEMAKER_UNIT,))])
         except Unreachable as problem:
-            return Judgement(False, problem.message)
+            return Evaluation(False, problem.message)
         if isinstance(reply, Failed):   # systemd is not up yet
-            return Judgement(False, reply.reason)
-        return Judgement(True, f"{node} answers")
+            return Evaluation(False, reply.reason)
+        return Evaluation(True, f"{node} answers")
 
     with contextlib.suppress(GateTimeout):
         await wait_until(answers, f"{node} is back", UP_TIMEOUT_S)
@@ -176,10 +176,10 @@ async def await_effect(env: Environment, effect: Effect, injection: Intervention
     within_s = STOP_TIMEOUT_S if effect in _AFTER_A_RESTART else EFFECT_TIMEOUT_S
     last = Observation(False, f"nothing was seen of {injection} within {within_s:g} s")
 
-    async def once() -> Judgement:
+    async def once() -> Evaluation:
         nonlocal last
         last = await probe(env, effect, injection, before)
-        return Judgement(last.shown, last.because)
+        return Evaluation(last.shown, last.because)
 
     with contextlib.suppress(GateTimeout):
         await wait_until(once, f"{injection} takes effect", within_s)

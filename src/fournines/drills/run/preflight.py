@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from pathlib import Path
 
-from fournines.blueprint.predicate import Judgement
+from fournines.blueprint.predicate import Evaluation
 from fournines.cluster.topology import Cluster
 from fournines.drills.catalog.cloud import BUILT_IN_CEPH
 from fournines.drills.catalog.instances import RECOVERY
@@ -36,11 +36,11 @@ async def wait_until_healthy(env: Environment, within_s: float, progress: Progre
     """
     polls: list[Health] = []
 
-    async def probe() -> Judgement:
+    async def probe() -> Evaluation:
         health = await env.health(gently=False)
         polls.append(health)
         seen(health)
-        return Judgement(not health.broken, str(next(iter(health.broken), "nothing is wrong")))
+        return Evaluation(not health.broken, str(next(iter(health.broken), "nothing is wrong")))
 
     def tell(wrong: str, waited_s: float) -> None:
         progress(f"waiting up to {within_s:.0f} s until the cluster is healthy: {wrong}")

@@ -48,7 +48,7 @@ from fournines.drills.run.retarget import redirected, target_of
 from fournines.drills.run.signals import terminated_is_cancelled
 from fournines.drills.run.targets import Targets, computes
 from fournines.drills.run.tenant import rpc_calls
-from fournines.drills.store.reevaluate import judged
+from fournines.drills.store.reevaluate import reevaluate
 from fournines.drills.store.writer import OBSERVED, SPEC, TIMELINE, VERDICT, RunFolder
 from fournines.errors import DrillError, GateTimeout, Refused
 
@@ -123,7 +123,7 @@ class _Run:
             with self._unknown_if_starved(cpu_load):
                 began_s = await (self._restart_instance if self._fault.target is Target.INSTANCE_HOST
                                  else self._experiment)(cpu_load)
-        result = judged(self._folder.path)
+        result = reevaluate(self._folder.path)
         self._folder.write(VERDICT, result.as_data())
         if result.verdict.truth is not True:
             self._tell("saving the nodes' journals")

@@ -84,7 +84,7 @@ class Series:
     def with_attempt(self, attempt: Attempt) -> Series:
         return replace(self, attempts=(*self.attempts, attempt))
 
-    def judged_again(self, results: Sequence[Result]) -> Series:
+    def reevaluation(self, results: Sequence[Result]) -> Series:
         """With the new verdicts of these runs."""
         now = {result.folder.resolve().name: result.verdict for result in results}
         return replace(self, attempts=tuple(

@@ -13,7 +13,7 @@ from itertools import repeat, takewhile
 from pathlib import Path
 
 from fournines.cluster.timers.waits import give_up_s
-from fournines.drills.analysis.evaluate import HEALTHY_AGAIN, NOT_KEPT, judge
+from fournines.drills.analysis.evaluate import HEALTHY_AGAIN, NOT_KEPT, evaluate
 from fournines.drills.analysis.evidence import Evidence
 from fournines.drills.analysis.expectation import Seen, parse
 from fournines.drills.analysis.narration import happened
@@ -44,27 +44,27 @@ LEAST_DETECTION_S = 2.0     # Corosync's shortest detection: a token timeout plu
 NEVER_SEEN = Redundancy(0.0, math.inf, math.inf)
 
 
-def judged(path: Path) -> Result:
+def reevaluate(path: Path) -> Result:
     """The result of the run in that folder, by this version's checkers.
 
     Writes nothing. Raises ``DrillError`` if the folder cannot be used.
     """
     if (path / OBSERVED).exists():
-        return _judged(path, read_values(path / OBSERVED, observed_from_data), complete=True)
+        return _evaluated(path, read_values(path / OBSERVED, observed_from_data), complete=True)
     written = read_result(path)
-    found = _judged(path, _as_written(written), complete=False)
+    found = _evaluated(path, _as_written(written), complete=False)
     verdicts = _as_far_as_kept(found.verdicts, written.verdicts)
     return replace(found, verdicts=verdicts, verdict=merge(found.drill, verdicts))
 
 
-def _judged(path: Path, observed: Observed, *, complete: bool) -> Result:
+def _evaluated(path: Path, observed: Observed, *, complete: bool) -> Result:
     record = read_record(path, observed.targets[0])
     drill = read_values(path / SPEC, drill_from_data)
     said_meanwhile = read_values(path / DURING, _errors) if (path / DURING).exists() else ()
     evidence = _evidence(record, drill, observed, said_meanwhile, complete=complete)
     target_s = record.spec.cluster.recovery.recover_within_s
-    verdicts, rows, findings = judge(evidence, recover_within_s=target_s, slow_s=drill.slow_s,
-                                     predicted=predicted_for(record.spec))
+    verdicts, rows, findings = evaluate(evidence, recover_within_s=target_s, slow_s=drill.slow_s,
+                                        predicted=predicted_for(record.spec))
     if busy := overloaded(observed.cpu_load, _too_long(record, rows, drill.slow_s), record.timeline):
         findings.append(busy)
     seen = Seen(rows, observed.redundancy or NEVER_SEEN, evidence.samples, evidence.timeline,

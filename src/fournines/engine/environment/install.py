@@ -12,7 +12,7 @@ from fournines.blueprint.files import NodeFile
 from fournines.blueprint.requests import NODE_PYTHON, Run, SendWheels
 from fournines.blueprint.steps import On, Step
 from fournines.distros.environment import INSTALLER, Environment
-from fournines.engine.steps.desired_state import FilesAsWanted, PathState
+from fournines.engine.steps.desired_state import FilesAsDesired, PathState
 from fournines.layers.layer import Site
 
 STEP = "packages: install OpenStack"
@@ -26,10 +26,10 @@ def steps(site: Site, layers: Collection[Contribution]) -> tuple[Step, ...]:
     if environment is None or not by_node:
         return ()
     made = {parts: requests(environment, parts, site.cluster.wheels.index) for parts in set(by_node.values())}
-    wanted = {node: tuple(map(PathState.wanted, each)) for node, each in marks(site, layers).items()}
+    desired = {node: tuple(map(PathState.desired, each)) for node, each in marks(site, layers).items()}
     return (Step(STEP, On.EACH, {node: made[parts] for node, parts in by_node.items()},
                  why=f"{environment.root} has the code of release {site.release.name}; whatever runs now "
-                     "keeps its own", unless=FilesAsWanted(wanted)),)
+                     "keeps its own", unless=FilesAsDesired(desired)),)
 
 
 def marks(site: Site, layers: Iterable[Contribution]) -> dict[str, tuple[NodeFile, ...]]:

@@ -76,13 +76,13 @@ async def fetch(requests: Iterable[SendWheels], notice: Callable[[str], None],
 
 async def _download(work: Path, wheels: Sequence[Wheel], options: Sequence[str],
                     notice: Callable[[str], None], stop: asyncio.Event) -> None:
-    wanted, log = work / "requirements.txt", work / "log"
-    wanted.write_text("".join(f"{wheel}\n" for wheel in wheels))
+    desired, log = work / "requirements.txt", work / "log"
+    desired.write_text("".join(f"{wheel}\n" for wheel in wheels))
     with log.open("wb") as output:
         process = await asyncio.create_subprocess_exec(
             sys.executable, "-m", "pip", "download", "--no-deps", "--require-hashes", "--no-input",
             "--disable-pip-version-check", "--progress-bar=off", f"--timeout={SILENCE_S}",
-            f"--retries={RETRIES}", *options, f"--dest={work}", f"--requirement={wanted}",
+            f"--retries={RETRIES}", *options, f"--dest={work}", f"--requirement={desired}",
             stdin=asyncio.subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=True)
     try:
         ended, ticks = asyncio.ensure_future(process.wait()), 0

@@ -102,9 +102,9 @@ def _disk(node: Node, host: Host) -> Iterator[Finding]:
 
 
 def _memory(node: Node, host: Host) -> Iterator[Finding]:
-    wanted = CONTROLLER_MEMORY if node.has(CONTROLLER) else OTHER_MEMORY
-    if host.memory is not None and host.memory < wanted and not node.arbitrator:
-        yield _warning(f"less than {wanted // GIB} GiB of memory is available",
+    desired = CONTROLLER_MEMORY if node.has(CONTROLLER) else OTHER_MEMORY
+    if host.memory is not None and host.memory < desired and not node.arbitrator:
+        yield _warning(f"less than {desired // GIB} GiB of memory is available",
                        "add memory or stop other programs: swapping causes false failovers")
 
 

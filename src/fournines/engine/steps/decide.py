@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from enum import StrEnum
 
-from fournines.blueprint.predicate import Judgement, Predicate
+from fournines.blueprint.predicate import Evaluation, Predicate, evaluate
 from fournines.blueprint.requests import InstallPackages, MakeDirectory, Request, WriteFile
 from fournines.blueprint.snapshot import Snapshot
 from fournines.blueprint.steps import On, Step
@@ -34,7 +34,7 @@ class Decision:
     verdict: DecisionKind
     because: str
     consulted: tuple[tuple[str, str, str], ...] = ()
-    """The observations behind it, as in ``Judgement``."""
+    """The observations behind it, as in ``Evaluation``."""
 
 
 def candidates(step: Step) -> tuple[str, ...]:
@@ -55,7 +55,7 @@ def decide(step: Step, snapshot: Snapshot) -> tuple[Decision, ...]:
         return (_choose_one(step, decisions, snapshot),)
     if step.on is On.ROLLING and step.until is not None:
         healthy = step.until.holds
-        decisions.sort(key=lambda each: (healthy.judge(snapshot, each.node).truth is True,
+        decisions.sort(key=lambda each: (evaluate(healthy, snapshot, each.node).truth is True,
                                          not precondition_holds(step, each, snapshot)))
     return tuple(decisions)
 
@@ -66,13 +66,13 @@ def decide_for(step: Step, node: str, snapshot: Snapshot) -> Decision:
         if node in snapshot.gone:
             return Decision(node, DecisionKind.UNKNOWN, f"{node}: {snapshot.gone[node]}")
         return Decision(node, DecisionKind.ACT, f"{node}: runs every time")
-    judgement = step.unless.judge(snapshot, node)
-    if judgement.truth is None and cannot_reach(judgement, snapshot):
-        return Decision(node, DecisionKind.UNKNOWN, judgement.because, judgement.consulted)
-    if judgement.truth is None:
-        return Decision(node, DecisionKind.ACT, judgement.because + CHECKED_AGAIN, judgement.consulted)
-    return Decision(node, DecisionKind.NOTHING if judgement.truth else DecisionKind.ACT, judgement.because,
-                    judgement.consulted)
+    evaluation = evaluate(step.unless, snapshot, node)
+    if evaluation.truth is None and cannot_reach(evaluation, snapshot):
+        return Decision(node, DecisionKind.UNKNOWN, evaluation.because, evaluation.consulted)
+    if evaluation.truth is None:
+        return Decision(node, DecisionKind.ACT, evaluation.because + CHECKED_AGAIN, evaluation.consulted)
+    return Decision(node, DecisionKind.NOTHING if evaluation.truth else DecisionKind.ACT, evaluation.because,
+                    evaluation.consulted)
 
 
 def _choose_one(step: Step, decisions: Sequence[Decision], snapshot: Snapshot) -> Decision:
@@ -93,12 +93,12 @@ def _choose_one(step: Step, decisions: Sequence[Decision], snapshot: Snapshot) -
 
 def precondition_holds(step: Step, decision: Decision, snapshot: Snapshot) -> bool:
     """Whether it is known to hold on the decision's node."""
-    return step.only_if is None or step.only_if.judge(snapshot, decision.node).truth is True
+    return step.only_if is None or evaluate(step.only_if, snapshot, decision.node).truth is True
 
 
-def cannot_reach(judgement: Judgement, snapshot: Snapshot) -> tuple[str, ...]:
+def cannot_reach(evaluation: Evaluation, snapshot: Snapshot) -> tuple[str, ...]:
     """The unreachable nodes that a judgement would have needed."""
-    return tuple(dict.fromkeys(node for node, _, _ in judgement.consulted if node in snapshot.gone))
+    return tuple(dict.fromkeys(node for node, _, _ in evaluation.consulted if node in snapshot.gone))
 
 
 def still_needed(requests: Sequence[Request], snapshot: Snapshot, node: str) -> tuple[Request, ...]:
@@ -122,8 +122,8 @@ def drift(request: WriteFile | MakeDirectory, snapshot: Snapshot, node: str) -> 
     return PathState.of_request(request).drift_from(file_state(snapshot, node, request.path))
 
 
-def guard_now(predicate: Predicate, snapshot: Snapshot, node: str) -> str:
+def precondition_now(predicate: Predicate, snapshot: Snapshot, node: str) -> str:
     """The precondition and its current state, in one line."""
-    judgement = predicate.judge(snapshot, node)
-    now = "holds" if judgement.truth else f"not yet: {judgement.because}"
+    evaluation = evaluate(predicate, snapshot, node)
+    now = "holds" if evaluation.truth else f"not yet: {evaluation.because}"
     return f"{predicate} ({now})"

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 
 from fournines.blueprint.files import NodeDirectory, NodeFile, digest
-from fournines.blueprint.predicate import Judgement, Predicate
+from fournines.blueprint.predicate import Evaluation, Predicate, evaluate
 from fournines.blueprint.requests import (
     FileFacts,
     JsonValue,
@@ -36,7 +36,7 @@ class PathState:
     group: str
 
     @classmethod
-    def wanted(cls, item: NodeFile | NodeDirectory) -> PathState:
+    def desired(cls, item: NodeFile | NodeDirectory) -> PathState:
         """The desired state of a file or directory of the blueprint."""
         sha256 = item.sha256 if isinstance(item, NodeFile) else ""
         return cls(item.path, sha256, item.mode, item.owner, item.group)
@@ -154,22 +154,22 @@ def missing_packages(snapshot: Snapshot, node: str, names: Iterable[str]) -> tup
 
 
 @dataclass(frozen=True, slots=True)
-class FilesAsWanted:
+class FilesAsDesired:
     """All of the node's paths are up to date."""
 
-    wanted: Mapping[str, tuple[PathState, ...]]
+    desired: Mapping[str, tuple[PathState, ...]]
     """The desired states, by node."""
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         table = _table(snapshot, node, FILES)
         if not isinstance(table, dict):
-            return Judgement(None, f"{node}: files: {table}", ((node, FILES, str(table)),))
-        states = [(want, file_state(snapshot, node, want.path)) for want in self.wanted.get(node, ())]
+            return Evaluation(None, f"{node}: files: {table}", ((node, FILES, str(table)),))
+        states = [(want, file_state(snapshot, node, want.path)) for want in self.desired.get(node, ())]
         seen = tuple((node, want.path, str(state)) for want, state in states)
         drifts = [drift for want, state in states if (drift := want.drift_from(state))]
         if drifts:
-            return Judgement(False, f"{node}: {', '.join(drifts)}", seen)
-        return Judgement(True, f"{node}: files are up to date", seen)
+            return Evaluation(False, f"{node}: {', '.join(drifts)}", seen)
+        return Evaluation(True, f"{node}: files are up to date", seen)
 
     def __str__(self) -> str:
         return "files are up to date"
@@ -183,14 +183,14 @@ class StartedWith:
     stamps: Mapping[str, PathState]
     """The stamp that records this, by node."""
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
-        judgement = FilesAsWanted({node: (self.stamps[node],)}).judge(snapshot, node)
-        if judgement.truth is None:
-            return judgement
-        verb = "was" if judgement.truth else "has not been"
-        return Judgement(judgement.truth,
-                         f"{node}: {self.unit} {verb} started with the current configuration",
-                         judgement.consulted)
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
+        evaluation = evaluate(FilesAsDesired({node: (self.stamps[node],)}), snapshot, node)
+        if evaluation.truth is None:
+            return evaluation
+        verb = "was" if evaluation.truth else "has not been"
+        return Evaluation(evaluation.truth,
+                          f"{node}: {self.unit} {verb} started with the current configuration",
+                          evaluation.consulted)
 
     def __str__(self) -> str:
         return f"{self.unit} was started with the current configuration"
@@ -203,27 +203,27 @@ class PackagesInstalled:
     names: Mapping[str, tuple[str, ...]]
     """The packages, by node."""
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         table = _table(snapshot, node, PACKAGES)
         if not isinstance(table, dict):
-            return Judgement(None, f"{node}: packages: {table}", ((node, PACKAGES, str(table)),))
+            return Evaluation(None, f"{node}: packages: {table}", ((node, PACKAGES, str(table)),))
         missing = missing_packages(snapshot, node, self.names.get(node, ()))
         seen = ((node, PACKAGES, f"missing: {' '.join(missing)}" if missing else "all installed"),)
         because = f"not installed: {' '.join(missing)}" if missing else "packages are installed"
-        return Judgement(not missing, f"{node}: {because}", seen)
+        return Evaluation(not missing, f"{node}: {because}", seen)
 
     def __str__(self) -> str:
         return "packages are installed"
 
 
-def _unit(snapshot: Snapshot, node: str, unit: str) -> UnitState | Judgement:
+def _unit(snapshot: Snapshot, node: str, unit: str) -> UnitState | Evaluation:
     """The observed state of a unit, or an unknown judgement."""
     table = _table(snapshot, node, UNITS)
     state = table.get(unit) if isinstance(table, dict) else table
     if isinstance(state, UnitState):
         return state
     because = str(state) if state is not None else "no answer (not asked)"
-    return Judgement(None, f"{node}: {unit}: {because}", ((node, unit, because),))
+    return Evaluation(None, f"{node}: {unit}: {because}", ((node, unit, because),))
 
 
 @dataclass(frozen=True, slots=True)
@@ -232,14 +232,14 @@ class UnitUp:
 
     unit: str
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         state = _unit(snapshot, node, self.unit)
-        if isinstance(state, Judgement):
+        if isinstance(state, Evaluation):
             return state
         shown = f"{state.active}, {state.enabled or 'not enabled'}"
         enabled = state.enabled in _STARTS_AT_BOOT
-        return Judgement(state.phase is Phase.UP and enabled, f"{node}: {self.unit} is {shown}",
-                         ((node, self.unit, shown),))
+        return Evaluation(state.phase is Phase.UP and enabled, f"{node}: {self.unit} is {shown}",
+                          ((node, self.unit, shown),))
 
     def __str__(self) -> str:
         return f"{self.unit} is active and enabled"
@@ -252,12 +252,12 @@ class UnitIn:
     unit: str
     phase: Phase
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         state = _unit(snapshot, node, self.unit)
-        if isinstance(state, Judgement):
+        if isinstance(state, Evaluation):
             return state
-        return Judgement(state.phase is self.phase, f"{node}: {self.unit} is {state.active}",
-                         ((node, f"{self.unit} process", str(state.phase)),))
+        return Evaluation(state.phase is self.phase, f"{node}: {self.unit} is {state.active}",
+                          ((node, f"{self.unit} process", str(state.phase)),))
 
     def __str__(self) -> str:
         return f"{self.unit} is {self.phase}"
@@ -270,14 +270,14 @@ class When:
     condition: Predicate
     part: Predicate
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
-        condition, part = self.condition.judge(snapshot, node), self.part.judge(snapshot, node)
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
+        condition, part = evaluate(self.condition, snapshot, node), evaluate(self.part, snapshot, node)
         consulted = (*condition.consulted, *part.consulted)
         if condition.truth is False:
-            return Judgement(True, condition.because, consulted)
+            return Evaluation(True, condition.because, consulted)
         if condition.truth is None and not part.truth:
-            return Judgement(None, condition.because, consulted)
-        return Judgement(part.truth, part.because, consulted)
+            return Evaluation(None, condition.because, consulted)
+        return Evaluation(part.truth, part.because, consulted)
 
     def __str__(self) -> str:
         return f"{self.part}, when {self.condition}"

@@ -30,7 +30,7 @@ def _is_plural(words: str) -> bool:
 
 def is_flag(fact: Fact) -> bool:
     """Whether it compares with true or false."""
-    return fact.test is Test.EQ and isinstance(fact.wanted, bool)
+    return fact.test is Test.EQ and isinstance(fact.desired, bool)
 
 
 def flag(fact: Fact, value: bool) -> str:
@@ -44,21 +44,21 @@ def flag(fact: Fact, value: bool) -> str:
 def expected(fact: Fact) -> str:
     """That the fact holds."""
     if is_flag(fact):
-        return flag(fact, bool(fact.wanted))
+        return flag(fact, bool(fact.desired))
     test = fact.test.value
     plural = "contain" if fact.test is Test.HAS else test.replace("is", "are", 1)
-    return f"{_verb(subject(fact.probe, fact.field), test, plural)} {in_words(fact.wanted)}"
+    return f"{_verb(subject(fact.probe, fact.field), test, plural)} {in_words(fact.desired)}"
 
 
 def contradicted(fact: Fact, seen: object) -> str:
     """That the fact does not hold, with the value that was seen."""
     if is_flag(fact):
-        return flag(fact, not fact.wanted)
+        return flag(fact, not fact.desired)
     what = subject(fact.probe, fact.field)
     if fact.test is Test.HAS:
-        return f"{_verb(what, 'lacks', 'lack')} {in_words(fact.wanted)}"
-    wanted = "" if fact.test is Test.NE else f", not{fact.test.value[2:]} {in_words(fact.wanted)}"
-    return f"{_verb(what, 'is', 'are')} {in_words(seen)}{wanted}"
+        return f"{_verb(what, 'lacks', 'lack')} {in_words(fact.desired)}"
+    desired = "" if fact.test is Test.NE else f", not{fact.test.value[2:]} {in_words(fact.desired)}"
+    return f"{_verb(what, 'is', 'are')} {in_words(seen)}{desired}"
 
 
 def missing(fact: Fact) -> str:
@@ -73,7 +73,7 @@ def summarized(facts: Sequence[Fact]) -> list[Fact]:
 
 
 def _has_digest(fact: Fact) -> bool:
-    return fact.test is Test.EQ and isinstance(fact.wanted, str) and bool(_DIGEST.search(fact.wanted))
+    return fact.test is Test.EQ and isinstance(fact.desired, str) and bool(_DIGEST.search(fact.desired))
 
 
 def summary(entries: Sequence[Fact], *, match: bool) -> str:

@@ -33,7 +33,7 @@ from fournines.blueprint.steps import (
     start_of,
 )
 from fournines.engine.steps.desired_state import (
-    FilesAsWanted,
+    FilesAsDesired,
     PathState,
     Phase,
     StartedWith,
@@ -95,13 +95,13 @@ class _StartFiles:
 
     @property
     def stamped(self) -> Predicate:
-        now = StartedWith(self.unit, {node: PathState.wanted(item) for node, item in self.stamps.items()})
+        now = StartedWith(self.unit, {node: PathState.desired(item) for node, item in self.stamps.items()})
         return now if self.former is None else Either((now, self.former))
 
     @property
     def written(self) -> Predicate:
-        return FilesAsWanted({node: tuple(map(PathState.wanted, items))
-                              for node, items in self.files.items()})
+        return FilesAsDesired({node: tuple(map(PathState.desired, items))
+                               for node, items in self.files.items()})
 
     @property
     def current(self) -> Predicate:
@@ -149,10 +149,10 @@ def service_steps(layer: str, service: Service, files: Mapping[str, Sequence[Nod
     units = _StartFiles.of(service.unit, f"{service.unit}.start", {
         node: tuple(item for item in items if item.path.startswith(_UNIT_FILES))
         for node, items in owned.items()})
-    wanted = [every]
+    desired = [every]
     if service.on_change is OnChange.RELOAD and any(units.files.values()):
-        wanted.insert(0, units)
-    install = {node: writes((*owned[node], *(each.stamps[node] for each in wanted)))
+        desired.insert(0, units)
+    install = {node: writes((*owned[node], *(each.stamps[node] for each in desired)))
                 for node in service.nodes}
     correct = _reconfigure_starting(layer, service, every, install)
     ready = replace(service.ready, holds=All((service.ready.holds, *gates))) if gates else service.ready
@@ -167,7 +167,7 @@ def service_steps(layer: str, service: Service, files: Mapping[str, Sequence[Nod
         only_if=service.may_start, refusal=service.refusal, until=ready,
         needs=(correct.name, *service.needs, *(step.name for step in (*restamp, *live, *joint))))
     changes: list[Step] = []
-    for each in wanted:
+    for each in desired:
         change = _change(layer, service, each, owned, ready, (changes or [start])[-1].name)
         changes.append(replace(change, handover=handover or {}))
     last = replace(start, name=late_start_of(layer, service.unit),
@@ -177,16 +177,16 @@ def service_steps(layer: str, service: Service, files: Mapping[str, Sequence[Nod
         configure=Step(
             f"{layer}: configure {service.unit}", On.EACH, install,
             why="it is not running, so its files can be written on all nodes at once",
-            unless=When(UnitIn(service.unit, Phase.STOPPED), All(tuple(each.current for each in wanted)))),
+            unless=When(UnitIn(service.unit, Phase.STOPPED), All(tuple(each.current for each in desired)))),
         correct=correct, start=start, changes=tuple(changes), joint=joint, restamp=restamp,
         last=(last,) if last.do else (), live=live,
-        stamps={step.name: each.stamps for step, each in zip(changes, wanted, strict=True)})
+        stamps={step.name: each.stamps for step, each in zip(changes, desired, strict=True)})
 
 
-def _reconfigure_starting(layer: str, service: Service, wanted: _StartFiles,
+def _reconfigure_starting(layer: str, service: Service, desired: _StartFiles,
                           install: Mapping[str, Sequence[Request]]) -> Step:
     """Acts only on a unit known to be starting with outdated files: it may be hours into a data copy."""
-    older = All((UnitIn(service.unit, Phase.BETWEEN), Not(wanted.written)))
+    older = All((UnitIn(service.unit, Phase.BETWEEN), Not(desired.written)))
     return Step(
         f"{layer}: reconfigure {service.unit} while it starts", On.EACH,
         {node: (Unit("stop", service.unit, _systemctl_timeout_s(service)), *requests,
@@ -196,20 +196,21 @@ def _reconfigure_starting(layer: str, service: Service, wanted: _StartFiles,
         unless=Not(Surely(older)), needs=service.needs)
 
 
-def _change_live(layer: str, service: Service, wanted: _StartFiles, after: str) -> tuple[Step, ...]:
+def _change_live(layer: str, service: Service, desired: _StartFiles, after: str) -> tuple[Step, ...]:
     """The stamp is written with the file, because ``applies`` tells whether it has been loaded."""
     change = service.live_change
     if change is None:
         return ()
-    do = {node: (*writes([*(item for item in items if item.path == change.path), wanted.stamps[node]]),
-                 *change.load) for node, items in wanted.files.items() if node not in service.starts_last}
+    do = {node: (*writes([*(item for item in items if item.path == change.path), desired.stamps[node]]),
+                 *change.load) for node, items in desired.files.items() if node not in service.starts_last}
     return (Step(f"{layer}: reload {service.unit}", On.ROLLING, do, why=change.why,
-                 unless=Not(_is_live(change, wanted)), until=change.until, needs=(after, *service.needs)),)
+                 unless=Not(_is_live(change, desired)), until=change.until, needs=(after, *service.needs)),)
 
 
-def _is_live(change: LiveChange, wanted: _StartFiles) -> Predicate:
-    others = FilesAsWanted({node: tuple(PathState.wanted(item) for item in items if item.path != change.path)
-                            for node, items in wanted.files.items()})
+def _is_live(change: LiveChange, desired: _StartFiles) -> Predicate:
+    others = FilesAsDesired({node: tuple(PathState.desired(item)
+                                         for item in items if item.path != change.path)
+                             for node, items in desired.files.items()})
     return Surely(All((change.applies, others)))
 
 
@@ -232,28 +233,29 @@ def _restart_jointly(layer: str, service: Service, install: Mapping[str, Sequenc
                        until=ready, needs=(stop.name,)))
 
 
-def _change(layer: str, service: Service, wanted: _StartFiles, owned: Mapping[str, Sequence[NodeFile]],
+def _change(layer: str, service: Service, desired: _StartFiles, owned: Mapping[str, Sequence[NodeFile]],
             ready: Gate, after: str) -> Step:
     """Write each member's files and restart or reload it, one member at a time."""
-    for_unit_files = wanted.name != service.unit
-    guards = tuple(guard for guard in (service.others_ok, service.may_start) if guard is not None)
-    current, until = wanted.current, ready
+    for_unit_files = desired.name != service.unit
+    preconditions = tuple(precondition for precondition in (service.others_ok, service.may_start)
+                          if precondition is not None)
+    current, until = desired.current, ready
     if service.effective is not None:
         until = replace(ready, holds=All((ready.holds, service.effective)))
         if not for_unit_files:   # an unknown running configuration is no reason to restart
             current = All((current, Not(Surely(Not(service.effective)))))
     if service.live_change is not None:
-        current = Either((current, _is_live(service.live_change, wanted)))
+        current = Either((current, _is_live(service.live_change, desired)))
     verb = "reload" if service.on_change is OnChange.RELOAD and not for_unit_files else "restart"
     return Step(
         restart_of(layer, service.unit) + (" for its unit files" if for_unit_files else ""), On.ROLLING,
-        {node: (RemoveFile(wanted.stamps[node].path), *writes(items),
+        {node: (RemoveFile(desired.stamps[node].path), *writes(items),
                 Unit(verb, service.unit, _systemctl_timeout_s(service)))
          for node, items in owned.items()},
         why="it runs with an outdated configuration; the other members keep serving"
             + (f"; each node restarts its units of {service.group} together" if service.group else ""),
         unless=When(UnitIn(service.unit, Phase.UP), current),
-        only_if=All(guards) if guards else None,
+        only_if=All(preconditions) if preconditions else None,
         refusal=f"bring the other members back first (fournines status), then apply again; "
                 f"{service.unit} is unchanged" + (f"; {service.refusal}" if service.refusal else ""),
         until=until, needs=(after, *service.before_change), unit=service.unit, group=service.group)

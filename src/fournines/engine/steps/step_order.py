@@ -10,7 +10,7 @@ from fournines.blueprint.files import NodeDirectory, NodeFile
 from fournines.blueprint.requests import InstallPackages
 from fournines.blueprint.steps import On, Step, files_of
 from fournines.engine import graph
-from fournines.engine.steps.desired_state import FilesAsWanted, PackagesInstalled, PathState
+from fournines.engine.steps.desired_state import FilesAsDesired, PackagesInstalled, PathState
 from fournines.engine.steps.service_steps import ServiceSteps, writes
 from fournines.layers.layer import Layer
 
@@ -89,8 +89,8 @@ def _with_sources(install: Step, parts: Mapping[str, Contribution]) -> list[Step
     before = [Step(f"{layer}: write the package sources", On.EACH,
                    {node: writes(files) for node, files in part.before_packages.items()},
                    why="packages come from the site's mirror or through its proxy",
-                   unless=FilesAsWanted({node: tuple(map(PathState.wanted, files))
-                                         for node, files in part.before_packages.items()}))
+                   unless=FilesAsDesired({node: tuple(map(PathState.desired, files))
+                                          for node, files in part.before_packages.items()}))
               for layer, part in parts.items() if any(part.before_packages.values())]
     return [*before, replace(install, needs=tuple(step.name for step in before))]
 
@@ -120,10 +120,10 @@ def _write_step(layer: str, part: Contribution) -> Step | None:
     items = {node: plain for node, plain in items.items() if plain}
     if not items:
         return None
-    wanted = {node: tuple(PathState.wanted(item) for item in plain) for node, plain in items.items()}
+    desired = {node: tuple(PathState.desired(item) for item in plain) for node, plain in items.items()}
     return Step(files_of(layer), On.EACH, {node: writes(plain) for node, plain in items.items()},
                 why="its directories, and the files whose change needs no restart",
-                unless=FilesAsWanted(wanted))
+                unless=FilesAsDesired(desired))
 
 
 def _refuse_unknown_needs(steps: Mapping[str, Step]) -> None:

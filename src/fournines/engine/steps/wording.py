@@ -16,9 +16,9 @@ from fournines.blueprint.predicate import (
     All,
     Answers,
     Either,
+    Evaluation,
     Fact,
     FirstKnown,
-    Judgement,
     Not,
     OnAny,
     OnAtLeast,
@@ -28,6 +28,7 @@ from fournines.blueprint.predicate import (
     Predicate,
     Surely,
     Test,
+    evaluate,
 )
 from fournines.blueprint.snapshot import Absent, Gone, Snapshot
 from fournines.engine.steps import fact_words
@@ -67,7 +68,7 @@ def _negated(part: Predicate) -> str:
         case Surely(inner):
             return f"{_negated(inner)}, as far as is known"
         case Fact() if fact_words.is_flag(part):
-            return fact_words.flag(part, not part.wanted)
+            return fact_words.flag(part, not part.desired)
         case Fact(test=Test.EQ):
             return _condition(replace(part, test=Test.NE))
         case Fact(test=Test.HAS):
@@ -110,7 +111,7 @@ class _Cause:
 
     predicate: Predicate
     node: str
-    judgement: Judgement
+    evaluation: Evaluation
 
 
 class Wording:
@@ -135,12 +136,12 @@ class Wording:
 
     def holds(self, predicate: Predicate, node: str) -> bool:
         """Whether it is known to hold."""
-        return predicate.judge(self._snapshot, node).truth is True
+        return evaluate(predicate, self._snapshot, node).truth is True
 
     def found(self, predicate: Predicate, node: str) -> str:
         """What was found. Each finding names its nodes, unless that is only ``node``."""
         by_node: dict[str, list[_Cause]] = {}
-        for cause in self._causes(_Cause(predicate, node, predicate.judge(self._snapshot, node))):
+        for cause in self._causes(_Cause(predicate, node, evaluate(predicate, self._snapshot, node))):
             by_node.setdefault(cause.node, []).append(cause)
         nodes: dict[str, list[str]] = {}
         for name, causes in by_node.items():
@@ -152,11 +153,12 @@ class Wording:
         return "; ".join(grouped((where + ", and ".join(said) for where, said in shared.items()), ()))
 
     def _causes(self, found: _Cause) -> Iterator[_Cause]:
-        parts = self._parts(found.predicate, found.node) if self.is_raw(found.judgement.because) else []
-        judged = [_Cause(part, node, part.judge(self._snapshot, node)) for part, node in parts]
-        if not judged:
+        parts = self._parts(found.predicate, found.node) if self.is_raw(found.evaluation.because) else []
+        evaluated = [_Cause(part, node, evaluate(part, self._snapshot, node)) for part, node in parts]
+        if not evaluated:
             yield found
-        for cause in [each for each in judged if each.judgement.truth is found.judgement.truth] or judged:
+        for cause in [each
+                      for each in evaluated if each.evaluation.truth is found.evaluation.truth] or evaluated:
             yield from self._causes(cause)
 
     def _parts(self, predicate: Predicate, node: str) -> list[tuple[Predicate, str]]:
@@ -177,11 +179,11 @@ class Wording:
 
     def _said(self, cause: _Cause, beside: Sequence[_Cause]) -> str:
         """``beside`` has all causes on that node."""
-        predicate, judgement = cause.predicate, cause.judgement
-        because = judgement.because.removeprefix(f"{cause.node}: ")
+        predicate, evaluation = cause.predicate, cause.evaluation
+        because = evaluation.because.removeprefix(f"{cause.node}: ")
         if not self.is_raw(because):
             return because
-        if (judgement.truth is None or _NO_ANSWER in because) and (why := self._unread(judgement)):
+        if (evaluation.truth is None or _NO_ANSWER in because) and (why := self._unread(evaluation)):
             return why
         if isinstance(predicate, OnExactly):
             return because.replace(str(predicate.part), self.condition(predicate.part))
@@ -189,9 +191,9 @@ class Wording:
             return self._of_fact(predicate, cause, beside)
         return self._without_names(because)
 
-    def _unread(self, judgement: Judgement) -> str:
+    def _unread(self, evaluation: Evaluation) -> str:
         """The first probe without an answer. Empty if there is none."""
-        for node, name, _ in judgement.consulted:
+        for node, name, _ in evaluation.consulted:
             if probe := self._fact.match(name):
                 value = self._snapshot.value(node, probe[1])
                 if isinstance(value, Absent | Gone):
@@ -200,10 +202,10 @@ class Wording:
         return ""
 
     def _of_fact(self, fact: Fact, cause: _Cause, beside: Sequence[_Cause]) -> str:
-        holds = cause.judgement.truth is True
+        holds = cause.evaluation.truth is True
         entries = fact_words.summarized([
             each.predicate for each in beside if isinstance(each.predicate, Fact)
-            and each.predicate.probe == fact.probe and (each.judgement.truth is True) is holds])
+            and each.predicate.probe == fact.probe and (each.evaluation.truth is True) is holds])
         if fact in entries:
             return fact_words.summary(entries, match=holds)
         if holds:

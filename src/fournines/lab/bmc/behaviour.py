@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from dataclasses import asdict, dataclass
 
 from fournines.durable import write_durably
-from fournines.lab.paths import BmcPlaces
+from fournines.lab.paths import BmcPaths
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,15 +33,15 @@ class Behaviour:
 NORMAL = Behaviour()
 
 
-def read_behaviours(places: BmcPlaces) -> dict[str, Behaviour]:
+def read_behaviours(paths: BmcPaths) -> dict[str, Behaviour]:
     """By node. A node whose BMC is normal has no entry."""
     try:
-        return {node: Behaviour(**each) for node, each in json.loads(places.behaviour.read_text()).items()}
+        return {node: Behaviour(**each) for node, each in json.loads(paths.behaviour.read_text()).items()}
     except FileNotFoundError:
         return {}
 
 
-def write_behaviours(places: BmcPlaces, behaviours: Mapping[str, Behaviour]) -> None:
+def write_behaviours(paths: BmcPaths, behaviours: Mapping[str, Behaviour]) -> None:
     """For ``read_behaviours``."""
     faulty = {node: asdict(each) for node, each in behaviours.items() if each != NORMAL}
-    write_durably(places.behaviour, json.dumps(faulty).encode())
+    write_durably(paths.behaviour, json.dumps(faulty).encode())

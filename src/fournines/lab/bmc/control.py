@@ -23,7 +23,7 @@ from fournines.lab.bmc import ipmi, redfish
 from fournines.lab.bmc.behaviour import Behaviour, read_behaviours, write_behaviours
 from fournines.lab.bmc.ca import make_authority
 from fournines.lab.drivers.pids import ProcessId
-from fournines.lab.paths import BmcPlaces, LabPlaces, Places
+from fournines.lab.paths import BmcPaths, LabPaths, Paths
 from fournines.lab.process import start_detached
 
 USER = "fournines"
@@ -78,7 +78,7 @@ class BmcStatus:
 class Bmc:
     """A handle on the BMC. Its state is on disk, so any process on the lab host may create one."""
 
-    def __init__(self, everywhere: Places, lab: LabPlaces, address: IPv4Address, *,
+    def __init__(self, everywhere: Paths, lab: LabPaths, address: IPv4Address, *,
                  speaks_ipmi: bool = False) -> None:
         self._everywhere = everywhere
         self._lab = lab
@@ -86,22 +86,22 @@ class Bmc:
         self._speaks_ipmi = speaks_ipmi
 
     @property
-    def places(self) -> BmcPlaces:
+    def paths(self) -> BmcPaths:
         return self._lab.bmc
 
     @property
     def password(self) -> str:
         """Raises ``LabError`` when the lab is not up."""
-        return self._read(self.places.password)
+        return self._read(self.paths.password)
 
     @property
     def authority(self) -> str:
         """The CA certificate, as PEM. Raises ``LabError`` when the lab is not up."""
-        return self._read(self.places.authority)
+        return self._read(self.paths.authority)
 
     @property
     def running(self) -> bool:
-        process = _process(self.places)
+        process = _process(self.paths)
         return process is not None and process.alive
 
     def access(self, nodes: tuple[str, ...]) -> Access:
@@ -110,22 +110,22 @@ class Bmc:
                       ipmi.ports(nodes) if self._speaks_ipmi else {})
 
     def status(self, nodes: tuple[str, ...]) -> BmcStatus:
-        return BmcStatus(self.access(nodes), self.running, str(self.places.password),
-                         str(self.places.authority), len(self.actions()), self.behaviours)
+        return BmcStatus(self.access(nodes), self.running, str(self.paths.password),
+                         str(self.paths.authority), len(self.actions()), self.behaviours)
 
     @property
     def behaviours(self) -> Mapping[str, Behaviour]:
         """The faults, by node."""
-        return read_behaviours(self.places)
+        return read_behaviours(self.paths)
 
     def behave(self, behaviours: Mapping[str, Behaviour]) -> None:
         """Replace the behaviour of these nodes' BMCs. It takes effect at once, and outlasts a restart."""
-        write_behaviours(self.places, {**self.behaviours, **behaviours})
+        write_behaviours(self.paths, {**self.behaviours, **behaviours})
 
     def actions(self) -> tuple[PowerAction, ...]:
         """All power actions since the lab was created, oldest first."""
         try:
-            lines = self.places.actions.read_text().splitlines()
+            lines = self.paths.actions.read_text().splitlines()
         except FileNotFoundError:
             return ()
         return tuple(PowerAction(**{**data, "at": datetime.fromisoformat(data["at"])})
@@ -133,36 +133,36 @@ class Bmc:
 
     def prepare(self) -> None:
         """Generate the password and the certificates. The CA's key is not stored."""
-        self.places.directory.mkdir(mode=0o700, exist_ok=True)
-        write_durably(self.places.password, secrets.token_urlsafe(24)[:ipmi.PASSWORD_LENGTH].encode())
+        self.paths.directory.mkdir(mode=0o700, exist_ok=True)
+        write_durably(self.paths.password, secrets.token_urlsafe(24)[:ipmi.PASSWORD_LENGTH].encode())
         made = make_authority(f"Fournines lab {self._lab.directory.name}", self._address)
-        write_durably(self.places.key, made.key)
-        write_durably(self.places.certificate, made.certificate, 0o644)
-        write_durably(self.places.authority, made.authority, 0o644)
+        write_durably(self.paths.key, made.key)
+        write_durably(self.paths.certificate, made.certificate, 0o644)
+        write_durably(self.paths.authority, made.authority, 0o644)
 
     def start(self) -> None:
         """Start it unless it runs, and wait until it listens. Raises ``LabError``."""
-        if self.running and (self.places.ipmi.exists() or not self._speaks_ipmi):
+        if self.running and (self.paths.ipmi.exists() or not self._speaks_ipmi):
             return
         if self._speaks_ipmi:
             ipmi.demand()
         self.stop()
-        self.places.log.write_text("")   # until it listens, it logs only startup errors
+        self.paths.log.write_text("")   # until it listens, it logs only startup errors
         start_detached([sys.executable, "-m", "fournines.lab.bmc.server", str(self._everywhere.images),
                         str(self._lab.directory), str(self._address), str(PORT),
-                        *(["ipmi"] if self._speaks_ipmi else [])], self.places.log, {})
+                        *(["ipmi"] if self._speaks_ipmi else [])], self.paths.log, {})
         end = time.monotonic() + START_TIMEOUT_S
         while not self.running:
-            last = self.places.log.read_text(errors="replace").strip().splitlines()[-1:]
-            if last and not _process(self.places):
-                raise LabError(f"the lab's BMC did not start: {last[0]}", hint=f"see {self.places.log}")
+            last = self.paths.log.read_text(errors="replace").strip().splitlines()[-1:]
+            if last and not _process(self.paths):
+                raise LabError(f"the lab's BMC did not start: {last[0]}", hint=f"see {self.paths.log}")
             if time.monotonic() > end:
-                raise LabError("the lab's BMC did not start in time", hint=f"see {self.places.log}")
+                raise LabError("the lab's BMC did not start in time", hint=f"see {self.paths.log}")
             time.sleep(0.05)
 
     def stop(self) -> None:
         """Stop it. Fencing through it fails until it is started again."""
-        stop(self.places)
+        stop(self.paths)
 
     def _read(self, path: Path) -> str:
         try:
@@ -172,32 +172,32 @@ class Bmc:
                            hint="fournines lab up CLUSTER_FILE") from None
 
 
-def stop(places: BmcPlaces) -> None:
+def stop(paths: BmcPaths) -> None:
     """Kill the BMC with these paths, if it runs."""
-    process = _process(places)
+    process = _process(paths)
     if process is not None:
         process.kill()
         if not process.wait_gone(STOP_TIMEOUT_S):
             raise LabError(f"the lab's BMC (process {process.pid}) did not exit after SIGKILL",
                            hint="a power action may be stuck: see dmesg")
-    places.process.unlink(missing_ok=True)
-    shutil.rmtree(places.ipmi, ignore_errors=True)
+    paths.process.unlink(missing_ok=True)
+    shutil.rmtree(paths.ipmi, ignore_errors=True)
 
 
-def _process(places: BmcPlaces) -> ProcessId | None:
+def _process(paths: BmcPaths) -> ProcessId | None:
     try:
-        return ProcessId(**json.loads(places.process.read_text()))
+        return ProcessId(**json.loads(paths.process.read_text()))
     except FileNotFoundError:
         return None
 
 
-def write_process(places: BmcPlaces, process: ProcessId) -> None:
+def write_process(paths: BmcPaths, process: ProcessId) -> None:
     """Record the service's process. The service calls this once it listens."""
-    write_durably(places.process, json.dumps(asdict(process)).encode())
+    write_durably(paths.process, json.dumps(asdict(process)).encode())
 
 
-def note_action(places: BmcPlaces, action: PowerAction) -> None:
+def note_action(paths: BmcPaths, action: PowerAction) -> None:
     """Append to the action log. Concurrent lines do not interleave."""
     line = json.dumps({**asdict(action), "at": action.at.isoformat()}) + "\n"
-    with places.actions.open("a") as file:
+    with paths.actions.open("a") as file:
         file.write(line)

@@ -81,9 +81,9 @@ class Ipmi:
         self._server.shutdown()
         self._server.server_close()
 
-    def _wait_listening(self, wanted: set[str], inside: Sequence[str]) -> None:
+    def _wait_listening(self, desired: set[str], inside: Sequence[str]) -> None:
         end = time.monotonic() + LISTEN_TIMEOUT_S
-        while missing := wanted - set(run([*inside, "ss", "--udp", "--all", "--numeric"]).output.split()):
+        while missing := desired - set(run([*inside, "ss", "--udp", "--all", "--numeric"]).output.split()):
             if time.monotonic() > end or any(each.poll() is not None for each in self._simulators):
                 self.close()
                 raise LabError(f"{SIMULATOR} does not listen on {', '.join(sorted(missing))}")

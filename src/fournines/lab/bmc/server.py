@@ -31,7 +31,7 @@ from fournines.lab.drivers.driver import Machine, Power
 from fournines.lab.drivers.pids import ProcessId
 from fournines.lab.layout import Layout, read_layout
 from fournines.lab.network.bridges import LabLinks, fabric_socket
-from fournines.lab.paths import LabPlaces
+from fournines.lab.paths import LabPaths
 
 SILENCE_S = 30.0   # an idle connection is closed after this
 BODY_LIMIT = 64 << 10
@@ -42,9 +42,9 @@ POLL_S = 0.2
 class BmcService:
     """The machines behind the BMC."""
 
-    def __init__(self, images: Path, places: LabPlaces, layout: Layout) -> None:
+    def __init__(self, images: Path, paths: LabPaths, layout: Layout) -> None:
         self._images = images
-        self._places = places
+        self._paths = paths
         self._layout = layout
 
     def go_on(self) -> None:
@@ -55,8 +55,8 @@ class BmcService:
 
     def knows(self, authorization: str) -> bool:
         """Whether the Authorization header has the right user and password."""
-        wanted = base64.b64encode(f"{USER}:{self._places.bmc.password.read_text()}".encode())
-        return hmac.compare_digest(authorization.encode(), b"Basic " + wanted)
+        desired = base64.b64encode(f"{USER}:{self._paths.bmc.password.read_text()}".encode())
+        return hmac.compare_digest(authorization.encode(), b"Basic " + desired)
 
     def ignores(self, node: str) -> bool:
         """Whether a request gets no answer. If so, block until the silence ends. A request about no machine
@@ -91,7 +91,7 @@ class BmcService:
         behaviour, at = self._behaviour(asked.node), datetime.now(UTC)
         reset = Reset(self._attached(asked.node), asked.kind)
         if behaviour.read_only:
-            note_action(self._places.bmc,
+            note_action(self._paths.bmc,
                         PowerAction(at, by, reset.node, reset.kind, 0.0, "refused: read-only"))
             return redfish.problem(403, "the account has no privilege to control the power")
         if wait and not behaviour.delay_s:
@@ -109,17 +109,17 @@ class BmcService:
         except FourninesError as failed:
             outcome, said = failed.message, redfish.problem(500, failed.message)
         took_s = round((datetime.now(UTC) - at).total_seconds(), 3)
-        note_action(self._places.bmc, PowerAction(at, by, reset.node, reset.kind, took_s, outcome))
+        note_action(self._paths.bmc, PowerAction(at, by, reset.node, reset.kind, took_s, outcome))
         return said
 
     def _behaviour(self, node: str) -> Behaviour:
-        return read_behaviours(self._places.bmc).get(node, NORMAL)
+        return read_behaviours(self._paths.bmc).get(node, NORMAL)
 
     def _attached(self, node: str) -> str:
         return self._behaviour(node).attached_to or node
 
     def _machine(self, name: str) -> Machine:
-        return self._layout.machine(name, self._images, self._places)
+        return self._layout.machine(name, self._images, self._paths)
 
 
 def do(machine: Machine, kind: ResetType) -> None:
@@ -223,25 +223,25 @@ class Server(http.server.ThreadingHTTPServer):
 
 def main(words: list[str]) -> None:
     """Serves until it is killed."""
-    places = LabPlaces(Path(words[1]))
-    layout = read_layout(places.state)
+    paths = LabPaths(Path(words[1]))
+    layout = read_layout(paths.state)
     if layout is None:
         sys.exit("the lab is not up")
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.load_cert_chain(places.bmc.certificate, places.bmc.key)
+    context.load_cert_chain(paths.bmc.certificate, paths.bmc.key)
     lab_links = LabLinks(layout.lab, (), ())
     listening = fabric_socket(lab_links.path)
     listening.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
     listening.bind((words[2], int(words[3])))
     listening.listen(BACKLOG)
-    service = BmcService(Path(words[0]), places, layout)
+    service = BmcService(Path(words[0]), paths, layout)
     handler = type("LabHandler", (Handler,), {"service": service})
     if words[4:] == ["ipmi"]:
-        ipmi.Ipmi(places.bmc.ipmi, words[2], ipmi.ports(layout.machines),
-                  (USER, places.bmc.password.read_text()), service.chassis, lab_links.inside())
+        ipmi.Ipmi(paths.bmc.ipmi, words[2], ipmi.ports(layout.machines),
+                  (USER, paths.bmc.password.read_text()), service.chassis, lab_links.inside())
     process = ProcessId.of(os.getpid())
     assert process is not None
-    write_process(places.bmc, process)
+    write_process(paths.bmc, process)
     service.go_on()
     Server(listening, context, handler).serve_forever()
 

@@ -22,7 +22,7 @@ from fournines.lab.drivers.process_machine import ProcessMachine, script
 from fournines.lab.drivers.state import MachineState
 from fournines.lab.network.bridges import LabLinks, fabric_socket
 from fournines.lab.network.dial import dial
-from fournines.lab.paths import LabPlaces
+from fournines.lab.paths import LabPaths
 from fournines.lab.process import run
 
 # The login link. It ends in the machine's own namespace, so every machine can use the same addresses.
@@ -43,19 +43,19 @@ class OwnKernelMachine(ProcessMachine):
 
     ssh_port: ClassVar[int] = TRANSPORT_PORT
 
-    def __init__(self, lab: str, name: str, interfaces: Mapping[str, str], places: LabPlaces,
+    def __init__(self, lab: str, name: str, interfaces: Mapping[str, str], paths: LabPaths,
                  lab_links: LabLinks) -> None:
-        super().__init__(lab, name, interfaces, places.node(name), lab_links)
-        self._lab_places = places
+        super().__init__(lab, name, interfaces, paths.node(name), lab_links)
+        self._lab_paths = paths
 
     def _run_script(self, name: str, instructions: bytes, group: ControlGroup) -> MachineState:
         """Start a script of this folder as PID 1 of new namespaces."""
-        write_durably(self._places.start, instructions)
+        write_durably(self._paths.start, instructions)
         state = self._run(["unshare", "--net", "--pid", "--mount", "--propagation", "private", "--fork",
-                           "--kill-child=KILL", "--", *script(name), str(self._places.start)],
+                           "--kill-child=KILL", "--", *script(name), str(self._paths.start)],
                           group, {}, _sender)
         assert state.init is not None
-        transport = transport_argv(self._name, state.init.pid, self._lab_places, self.ssh_port)
+        transport = transport_argv(self._name, state.init.pid, self._lab_paths, self.ssh_port)
         return MachineState(state.init, state.supervisor, transport=transport)
 
     def _may_be_up(self) -> bool:
@@ -74,12 +74,12 @@ class OwnKernelMachine(ProcessMachine):
         run(self.enter_argv(["systemctl", "--no-block", "poweroff"]), timeout_s=timeout_s)
 
 
-def transport_argv(name: str, init: int, places: LabPlaces, port: int = TRANSPORT_PORT) -> tuple[str, ...]:
+def transport_argv(name: str, init: int, paths: LabPaths, port: int = TRANSPORT_PORT) -> tuple[str, ...]:
     """The ssh command for the login link of the machine whose PID 1 is ``init``. Its proxy runs in the
     machine's namespaces and dies with the machine, so that no session hangs."""
     through = ["nsenter", f"--target={init}", "--net", "--pid", *dial(TRANSPORT_FAR, str(port))]
-    options = {"IdentityFile": str(places.key), "IdentitiesOnly": "yes", "BatchMode": "yes",
-               "UserKnownHostsFile": str(places.known_hosts), "GlobalKnownHostsFile": "none",
+    options = {"IdentityFile": str(paths.key), "IdentitiesOnly": "yes", "BatchMode": "yes",
+               "UserKnownHostsFile": str(paths.known_hosts), "GlobalKnownHostsFile": "none",
                "StrictHostKeyChecking": "yes", "HostKeyAlias": name, "LogLevel": "ERROR",
                "KexAlgorithms": "curve25519-sha256",   # the default takes seconds under emulation
                **LIVENESS,

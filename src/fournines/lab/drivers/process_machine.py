@@ -28,7 +28,7 @@ from fournines.lab.drivers.pids import ProcessId, parent_of
 from fournines.lab.drivers.state import MachineState, read_machine, write_machine
 from fournines.lab.image import rootfs
 from fournines.lab.network.bridges import LabLinks
-from fournines.lab.paths import NodePlaces
+from fournines.lab.paths import NodePaths
 from fournines.lab.process import run, start_detached
 
 INIT_TIMEOUT_S = 120.0
@@ -41,13 +41,13 @@ class ProcessMachine(ABC):
 
     firmware_s: ClassVar[float]
 
-    def __init__(self, lab: str, name: str, interfaces: Mapping[str, str], places: NodePlaces,
+    def __init__(self, lab: str, name: str, interfaces: Mapping[str, str], paths: NodePaths,
                  lab_links: LabLinks) -> None:
         """``interfaces`` maps each of its networks to the interface name inside."""
         self._lab = lab
         self._name = name
         self._interfaces = interfaces
-        self._places = places
+        self._paths = paths
         self._links = lab_links
 
     @abstractmethod
@@ -75,7 +75,7 @@ class ProcessMachine(ABC):
         """See ``driver.Machine``."""
         init = self._state().init
         if init is None or not init.alive:
-            return Power.STARTING if self._places.firmware.exists() else Power.OFF
+            return Power.STARTING if self._paths.firmware.exists() else Power.OFF
         return Power.FROZEN if self._group().frozen else Power.ON
 
     def power_on(self) -> None:
@@ -90,13 +90,13 @@ class ProcessMachine(ABC):
             if self.power.runs:
                 return ""
             if self.power is Power.OFF:
-                write_durably(self._places.firmware, uuid.uuid4().hex.encode())
-            return self._places.firmware.read_text()
+                write_durably(self._paths.firmware, uuid.uuid4().hex.encode())
+            return self._paths.firmware.read_text()
 
     def boot(self, start: str) -> None:
         """See ``driver.Machine``."""
         with self._locked():
-            if self.power is Power.STARTING and self._places.firmware.read_text() == start:
+            if self.power is Power.STARTING and self._paths.firmware.read_text() == start:
                 self._power_on()
 
     def wait_up(self, timeout_s: float = 120.0) -> None:
@@ -105,12 +105,12 @@ class ProcessMachine(ABC):
         while True:
             if self.power is Power.OFF:
                 raise LabError(f"{self._name} powered off during boot: {self.console(3)}",
-                               hint=f"see {self._places.console}")
+                               hint=f"see {self._paths.console}")
             if self._may_be_up() and self._is_up(timeout_s):
                 return
             if time.monotonic() > end:
                 raise GateTimeout(f"{self._name} is up", timeout_s, self.console(3),
-                                  hint=f"see {self._places.console}")
+                                  hint=f"see {self._paths.console}")
             time.sleep(POLL_S)
 
     def power_off(self) -> None:
@@ -175,18 +175,18 @@ class ProcessMachine(ABC):
 
     def enter_argv(self, argv: Sequence[str] = ()) -> tuple[str, ...]:
         """See ``driver.Machine``."""
-        return (*script("join"), "enter", str(self._places.state), "--", *argv)
+        return (*script("join"), "enter", str(self._paths.state), "--", *argv)
 
     def console(self, lines: int = 0) -> str:
         """See ``driver.Machine``."""
         try:
-            text = self._places.console.read_text(errors="replace")
+            text = self._paths.console.read_text(errors="replace")
         except FileNotFoundError:
             return ""
         return "\n".join(text.splitlines()[-lines:])
 
     def _power_off(self) -> None:
-        self._places.firmware.unlink(missing_ok=True)
+        self._paths.firmware.unlink(missing_ok=True)
         self._destroy(self._group())
         self._clean_up()
 
@@ -196,14 +196,14 @@ class ProcessMachine(ABC):
         try:
             group.create()
             state = replace(self._start(group), cut=self._state().cut)
-            write_machine(self._places.state, state)
+            write_machine(self._paths.state, state)
             self._links.plug(self._name, self.networks, cut=state.cut)
         except BaseException:
             self._destroy(group)
             self._clean_up()
             raise
         finally:   # last, so that it is never reported as off
-            self._places.firmware.unlink(missing_ok=True)
+            self._paths.firmware.unlink(missing_ok=True)
 
     def _may_be_up(self) -> bool:
         """A cheap check that tells whether a login is worth trying."""
@@ -217,7 +217,7 @@ class ProcessMachine(ABC):
         return False
 
     def _state(self) -> MachineState:
-        return read_machine(self._places.state)
+        return read_machine(self._paths.state)
 
     def _group(self) -> ControlGroup:
         return ControlGroup(self._lab, self._name)
@@ -229,7 +229,7 @@ class ProcessMachine(ABC):
         with self._locked():
             state = self._state()
             cut = set(state.cut) - {network} if up else {*state.cut, network}
-            write_machine(self._places.state, replace(state, cut=tuple(sorted(cut))))
+            write_machine(self._paths.state, replace(state, cut=tuple(sorted(cut))))
             if self.power.runs and network in self.networks:
                 self._links.set_link(self._name, network, up=up)
             if self.power is Power.FROZEN:   # setting the link up re-enabled the bridge port
@@ -247,14 +247,14 @@ class ProcessMachine(ABC):
              outside: Sequence[str] = ()) -> MachineState:
         """Start ``argv`` in the group and wait for its init. ``init_of`` reads the init's PID from the
         datagram socket at ``NOTIFY_SOCKET``. ``outside`` is a command prefix that stays outside the group."""
-        address = self._places.directory / "notify"
+        address = self._paths.directory / "notify"
         address.unlink(missing_ok=True)
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as notifications:
             notifications.setsockopt(socket.SOL_SOCKET, socket.SO_PASSCRED, 1)
             notifications.bind(os.fspath(address))
             try:
                 start_detached([*outside, *script("join"), "start", *map(str, group.directories), "--",
-                                *argv], self._places.console, {**env, "NOTIFY_SOCKET": os.fspath(address)})
+                                *argv], self._paths.console, {**env, "NOTIFY_SOCKET": os.fspath(address)})
                 init = self._await_init(notifications, group, init_of)
             finally:
                 address.unlink(missing_ok=True)
@@ -273,7 +273,7 @@ class ProcessMachine(ABC):
                     return init
             if not group.populated:
                 break
-        raise LabError(f"{self._name} did not start: {self.console(3)}", hint=f"see {self._places.console}")
+        raise LabError(f"{self._name} did not start: {self.console(3)}", hint=f"see {self._paths.console}")
 
     def _destroy(self, group: ControlGroup) -> None:
         """Cut the links first, so that no FIN or RST reaches a peer. Then kill init, which makes the kernel
@@ -300,16 +300,16 @@ class ProcessMachine(ABC):
         group = self._group()
         group.kill_all()
         self._links.unplug(self._name, self.networks)
-        rootfs.unmount(self._places)
+        rootfs.unmount(self._paths)
         group.remove()
         state = self._state()
         if state.init is not None:
-            write_machine(self._places.state, state.off())
+            write_machine(self._paths.state, state.off())
 
     @contextlib.contextmanager
     def _locked(self) -> Iterator[None]:
         """Lock against concurrent changes to its power or links, such as by a drill and a fence agent."""
-        descriptor = os.open(self._places.directory, os.O_RDONLY | os.O_DIRECTORY)
+        descriptor = os.open(self._paths.directory, os.O_RDONLY | os.O_DIRECTORY)
         try:
             fcntl.flock(descriptor, fcntl.LOCK_EX)
             yield

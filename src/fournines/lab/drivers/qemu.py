@@ -36,7 +36,7 @@ from fournines.lab.image import builder
 from fournines.lab.image.rootfs import OwnFile
 from fournines.lab.network.bridges import LabLinks
 from fournines.lab.network.ports import ports_of
-from fournines.lab.paths import LabPlaces
+from fournines.lab.paths import LabPaths
 from fournines.lab.process import run
 
 MEMORY_MIB = 8192   # what Nova reserves beside one OSD, and a few instances; untouched pages cost nothing
@@ -53,9 +53,9 @@ class QemuMachine(OwnKernelMachine):
     firmware_s = 10.0
     ssh_port = 22
 
-    def __init__(self, lab: str, name: str, interfaces: Mapping[str, str], places: LabPlaces,
+    def __init__(self, lab: str, name: str, interfaces: Mapping[str, str], paths: LabPaths,
                  lab_links: LabLinks, image: Path, disks: Sequence[Disk] = ()) -> None:
-        super().__init__(lab, name, interfaces, places, lab_links)
+        super().__init__(lab, name, interfaces, paths, lab_links)
         self._image = image
         self._disks = (qemu_disks.SYSTEM, *disks)
         self._ports = ports_of(interfaces)
@@ -80,35 +80,35 @@ class QemuMachine(OwnKernelMachine):
     def pull_disk(self, path: str) -> None:
         """Remove a disk, also from the running machine."""
         with self._locked():
-            drives = qemu_disks.read_drives(self._places)
+            drives = qemu_disks.read_drives(self._paths)
             slot = self._slot(drives, path)
             if drives[slot].attached and self.power.runs:
                 self._qmp("device_del", id=drives[slot].serial)
             drives[slot] = replace(drives[slot], attached=False)
-            qemu_disks.write_drives(self._places, drives)
+            qemu_disks.write_drives(self._paths, drives)
 
     def insert_disk(self, path: str) -> None:
         """Put a blank disk in the slot of one that was pulled."""
         with self._locked():
-            drives = qemu_disks.read_drives(self._places)
+            drives = qemu_disks.read_drives(self._paths)
             slot = self._slot(drives, path)
             if drives[slot].attached:
                 raise LabError(f"{self._name} still has the disk {path}",
                                hint=f"fournines lab disk {self._name} {path} pull")
             number = [disk.path for disk in self._disks].index(path)
-            drives[slot] = qemu_disks.blank(self._places, number, self._disks[number])
+            drives[slot] = qemu_disks.blank(self._paths, number, self._disks[number])
             if self.power.runs:
                 self._qmp("blockdev-add", **drives[slot].blockdev())
                 self._qmp("device_add", **drives[slot].device(slot))
-            qemu_disks.write_drives(self._places, drives)
+            qemu_disks.write_drives(self._paths, drives)
 
     def swap_disks(self, path: str, other: str) -> None:
         """Exchange the slots of two disks, and so their names from the next power-on."""
         with self._locked():
-            drives = qemu_disks.read_drives(self._places)
+            drives = qemu_disks.read_drives(self._paths)
             one, two = self._slot(drives, path), self._slot(drives, other)
             drives[one], drives[two] = drives[two], drives[one]
-            qemu_disks.write_drives(self._places, drives)
+            qemu_disks.write_drives(self._paths, drives)
 
     def _slot(self, drives: Sequence[qemu_disks.Drive], path: str) -> int:
         paths = [drive.path for drive in drives]
@@ -123,7 +123,7 @@ class QemuMachine(OwnKernelMachine):
                                      for vlan, network in port.networks.items()}
                   for number, port in enumerate(self._ports)}
         start = {"trunks": trunks, "links": list(self._link_commands()), "qemu": list(self._qemu_argv())}
-        self._places.qmp.unlink(missing_ok=True)
+        self._paths.qmp.unlink(missing_ok=True)
         return self._run_script("qemu_start", json.dumps(start, indent=1).encode(), group)
 
     def _link_commands(self) -> Iterator[str]:
@@ -148,11 +148,11 @@ class QemuMachine(OwnKernelMachine):
         yield from program_in(self._image).argv()
         yield from ("-nodefaults", "-no-user-config", "-display", "none", "-machine", "pc",
                     "-m", str(MEMORY_MIB), "-chardev", "stdio,id=console,signal=off",
-                    "-serial", "chardev:console", "-qmp", f"unix:{self._places.qmp},server=on,wait=off",
+                    "-serial", "chardev:console", "-qmp", f"unix:{self._paths.qmp},server=on,wait=off",
                     "-kernel", str(kernel), "-append", _KERNEL_OPTIONS,
                     "-initrd", str(boot / kernel.name.replace("vmlinuz", "initrd.img")),
                     "-device", "virtio-rng-pci", "-device", "virtio-scsi-pci")
-        for slot, drive in enumerate(qemu_disks.read_drives(self._places)):
+        for slot, drive in enumerate(qemu_disks.read_drives(self._paths)):
             if drive.attached:
                 yield from ("-blockdev", json.dumps(drive.blockdev()),
                             "-device", json.dumps(drive.device(slot)))
@@ -185,12 +185,12 @@ class QemuMachine(OwnKernelMachine):
     def _qmp(self, command: str, **arguments: object) -> None:
         """Run a command of the QEMU Machine Protocol. Waits for a QEMU that is starting."""
         end = time.monotonic() + QMP_TIMEOUT_S
-        while not self._places.qmp.exists() and self.power.runs and time.monotonic() < end:
+        while not self._paths.qmp.exists() and self.power.runs and time.monotonic() < end:
             time.sleep(POLL_S)
         try:
             with socket.socket(socket.AF_UNIX) as link:
                 link.settimeout(QMP_TIMEOUT_S)
-                link.connect(str(self._places.qmp))
+                link.connect(str(self._paths.qmp))
                 for name, given in (("qmp_capabilities", {}), (command, arguments)):
                     link.sendall(json.dumps({"execute": name, "arguments": given}).encode())
                 with link.makefile() as lines:
@@ -198,7 +198,7 @@ class QemuMachine(OwnKernelMachine):
                     reply = (next(replies), next(replies))[-1]
         except (OSError, StopIteration):
             raise LabError(f"QEMU of {self._name} does not answer: {self.console(3)}",
-                           hint=f"see {self._places.console}") from None
+                           hint=f"see {self._paths.console}") from None
         if "error" in reply:
             raise LabError(f"QEMU of {self._name} refused {command}: {reply['error']['desc']}")
 

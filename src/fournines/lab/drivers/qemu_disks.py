@@ -15,7 +15,7 @@ from fournines.durable import write_durably
 from fournines.errors import LabError
 from fournines.lab.image import builder, rootfs
 from fournines.lab.image.rootfs import OwnFile
-from fournines.lab.paths import NodePlaces
+from fournines.lab.paths import NodePaths
 from fournines.lab.process import run
 
 SYSTEM = Disk("/dev/sda", 32 << 10)   # the file is sparse
@@ -54,37 +54,37 @@ def check_names(node: str, disks: Sequence[Disk]) -> None:
                            hint="list /dev/sdb, /dev/sdc and so on, or paths below /dev/disk/by-id")
 
 
-def blank(places: NodePlaces, number: int, disk: Disk) -> Drive:
+def blank(paths: NodePaths, number: int, disk: Disk) -> Drive:
     """Create an empty disk with a new serial number. The system disk has the number 0."""
-    file = places.data(number)
+    file = paths.data(number)
     file.unlink(missing_ok=True)
     with file.open("wb") as opened:
         opened.truncate(disk.size_mib << 20)
     return Drive(disk.path, str(file), f"DISK{number}-{secrets.token_hex(4).upper()}")
 
 
-def prepare(places: NodePlaces, image: Path, files: Sequence[OwnFile], disks: Sequence[Disk]) -> None:
+def prepare(paths: NodePaths, image: Path, files: Sequence[OwnFile], disks: Sequence[Disk]) -> None:
     """Create the machine's disks, and write the image with its own ``files`` to the first."""
-    drives = [blank(places, number, disk) for number, disk in enumerate((SYSTEM, *disks))]
-    rootfs.write(places, (*files, *_own_files(disks)))
+    drives = [blank(paths, number, disk) for number, disk in enumerate((SYSTEM, *disks))]
+    rootfs.write(paths, (*files, *_own_files(disks)))
     script = ('mount -t overlay overlay -o "$1" "$2" && '
               'mke2fs -q -t ext4 -L "$3" -E lazy_itable_init=1,lazy_journal_init=1,nodiscard -d "$2" "$4"')
-    overlay = f"lowerdir={image},upperdir={places.upper},workdir={places.work}"
-    run(builder.in_namespaces(["sh", "-c", script, "sh", overlay, str(places.root), LABEL, drives[0].file]),
+    overlay = f"lowerdir={image},upperdir={paths.upper},workdir={paths.work}"
+    run(builder.in_namespaces(["sh", "-c", script, "sh", overlay, str(paths.root), LABEL, drives[0].file]),
         timeout_s=builder.BUILD_TIMEOUT_S)
-    for directory in (places.upper, places.work, places.root, places.srv):
+    for directory in (paths.upper, paths.work, paths.root, paths.srv):
         shutil.rmtree(directory)
-    write_drives(places, drives)
+    write_drives(paths, drives)
 
 
-def read_drives(places: NodePlaces) -> list[Drive]:
+def read_drives(paths: NodePaths) -> list[Drive]:
     """The machine's disks, in the order of their slots."""
-    return [Drive(**each) for each in json.loads(places.drives.read_text())]
+    return [Drive(**each) for each in json.loads(paths.drives.read_text())]
 
 
-def write_drives(places: NodePlaces, drives: Sequence[Drive]) -> None:
+def write_drives(paths: NodePaths, drives: Sequence[Drive]) -> None:
     """For ``read_drives``."""
-    write_durably(places.drives, json.dumps([asdict(each) for each in drives], indent=1).encode())
+    write_durably(paths.drives, json.dumps([asdict(each) for each in drives], indent=1).encode())
 
 
 def _own_files(disks: Sequence[Disk]) -> tuple[OwnFile, ...]:

@@ -22,7 +22,7 @@ from pathlib import Path
 from fournines.blueprint.hardware import Disk
 from fournines.errors import LabError
 from fournines.lab.drivers.pids import ProcessId
-from fournines.lab.paths import NodePlaces
+from fournines.lab.paths import NodePaths
 from fournines.lab.process import run
 
 SHUT_DOWN = 0x8004587D          # FS_IOC_SHUTDOWN of linux/fs.h, originally XFS's
@@ -32,9 +32,9 @@ GONE_TIMEOUT_S, POLL_S = 20.0, 0.05
 DEVICES = Path("/dev")   # allows device nodes, whatever the options of other mounts
 
 
-def prepare(nodes: Mapping[str, NodePlaces], disks: Mapping[str, Sequence[Disk]]) -> None:
+def prepare(nodes: Mapping[str, NodePaths], disks: Mapping[str, Sequence[Disk]]) -> None:
     """Create one file for each disk, with a hard link for each node that has it. Existing ones stay."""
-    links = [(disk, places.data(number)) for node, places in nodes.items()
+    links = [(disk, paths.data(number)) for node, paths in nodes.items()
              for number, disk in enumerate(disks[node]) if disk.shared]
     made = {disk.path: link for disk, link in links if link.exists()}
     for disk, link in links:
@@ -46,55 +46,55 @@ def prepare(nodes: Mapping[str, NodePlaces], disks: Mapping[str, Sequence[Disk]]
             link.hardlink_to(made[disk.path])
 
 
-def attach(places: NodePlaces, disks: Sequence[Disk]) -> Mapping[str, Path]:
+def attach(paths: NodePaths, disks: Sequence[Disk]) -> Mapping[str, Path]:
     """Create a machine's loop devices. Returns the host directory to bind at each path inside. A device
     directly in /dev is bound by itself."""
     found: dict[str, Path] = {}
     for number, disk in enumerate(disks):
         if disk.shared:
             inside = Path(disk.path)
-            folder = _devices(places) / inside.parent.relative_to("/")
+            folder = _devices(paths) / inside.parent.relative_to("/")
             folder.mkdir(parents=True, exist_ok=True)
-            device = run(["losetup", "--find", "--show", str(places.data(number))]).output.strip()
+            device = run(["losetup", "--find", "--show", str(paths.data(number))]).output.strip()
             os.mknod(folder / inside.name, stat.S_IFBLK | 0o600, os.stat(device).st_rdev)
             alone = inside.parent == DEVICES
             found[str(inside if alone else inside.parent)] = folder / inside.name if alone else folder
     return found
 
 
-def _devices(places: NodePlaces) -> Path:
-    lab = places.directory.parents[1].name
-    return DEVICES / f"fournines-{lab}-{places.directory.name}"
+def _devices(paths: NodePaths) -> Path:
+    lab = paths.directory.parents[1].name
+    return DEVICES / f"fournines-{lab}-{paths.directory.name}"
 
 
-def detach(places: NodePlaces) -> None:
+def detach(paths: NodePaths) -> None:
     """Detach a dead machine's devices. Waits while the kernel still unmounts them."""
     end = time.monotonic() + GONE_TIMEOUT_S
-    while devices := attached(places):
+    while devices := attached(paths):
         for device in devices:
             run(["losetup", "--detach", device], accept=None)
         if time.monotonic() > end:
-            raise LabError(f"{', '.join(devices)} of {places.directory.name} are still in use",
+            raise LabError(f"{', '.join(devices)} of {paths.directory.name} are still in use",
                            hint="see losetup and /proc/mounts")
         time.sleep(POLL_S)
-    shutil.rmtree(_devices(places), ignore_errors=True)
+    shutil.rmtree(_devices(paths), ignore_errors=True)
 
 
-def attached(places: NodePlaces) -> tuple[str, ...]:
+def attached(paths: NodePaths) -> tuple[str, ...]:
     """This machine's loop devices. Does not call losetup for a machine without disks."""
-    if not places.data(0).exists():
+    if not paths.data(0).exists():
         return ()
     listed = run(["losetup", "--list", "--json", "--output", "NAME,BACK-FILE"]).output
     found = json.loads(listed)["loopdevices"] if listed.strip() else []
     return tuple(each["name"] for each in found
-                 if Path(each["back-file"] or "/").parent == places.directory)
+                 if Path(each["back-file"] or "/").parent == paths.directory)
 
 
-def lose_what_is_not_written(places: NodePlaces, init: ProcessId) -> None:
+def lose_what_is_not_written(paths: NodePaths, init: ProcessId) -> None:
     """Simulate a power loss on the machine's shared disks: discard unwritten data and flush no log. Otherwise
     the host's kernel would unmount them cleanly when the last process exits."""
     numbers = {f"{os.major(status.st_rdev)}:{os.minor(status.st_rdev)}"
-               for status in (os.stat(device) for device in attached(places))}
+               for status in (os.stat(device) for device in attached(paths))}
     if not numbers:
         return
     with suppress(FileNotFoundError):   # it has exited meanwhile, and its mounts are gone

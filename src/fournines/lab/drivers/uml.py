@@ -25,7 +25,7 @@ from fournines.lab.drivers.own_kernel import (
 from fournines.lab.drivers.state import MachineState
 from fournines.lab.drivers.uml_kernel import Kernel
 from fournines.lab.network.bridges import LabLinks
-from fournines.lab.paths import LabPlaces
+from fournines.lab.paths import LabPaths
 
 MEMORY_MIB = 2048   # an upper limit; untouched pages cost nothing
 # Segment packets before they reach a machine, whose kernel drops larger frames by default (0.3 MB/s between
@@ -83,10 +83,10 @@ class UmlMachine(OwnKernelMachine):
 
     firmware_s = 25.0
 
-    def __init__(self, lab: str, name: str, interfaces: Mapping[str, str], places: LabPlaces,
+    def __init__(self, lab: str, name: str, interfaces: Mapping[str, str], paths: LabPaths,
                  lab_links: LabLinks,
                  kernel: Kernel, disks: Disks) -> None:
-        super().__init__(lab, name, interfaces, places, lab_links)
+        super().__init__(lab, name, interfaces, paths, lab_links)
         self._kernel = kernel
         self._disks = disks
 
@@ -94,9 +94,9 @@ class UmlMachine(OwnKernelMachine):
         cards = cards_of(self._lab, self._name, self._interfaces)
         far = {interface: self._links.link_name(self._name, network)
                for network, interface in self._interfaces.items()}
-        self._places.memory.mkdir(exist_ok=True)
+        self._paths.memory.mkdir(exist_ok=True)
         cpu = cpu_of(self._links.number(self._name), os.sched_getaffinity(0))
-        start = start_of(cards, far, self._links.namespace, self._places.memory, self._kernel,
+        start = start_of(cards, far, self._links.namespace, self._paths.memory, self._kernel,
                          self._disks, cpu)
         return self._run_script("uml_start", start.as_json(), group)
 

@@ -25,7 +25,7 @@ from fournines.lab.events import Event, Progress
 from fournines.lab.image import builder
 from fournines.lab.image.apt_sources import Archive
 from fournines.lab.image.rootfs import OwnFile
-from fournines.lab.paths import NodePlaces
+from fournines.lab.paths import NodePaths
 from fournines.lab.process import run
 
 FORMAT = 2   # raise it when ``_make`` builds something different from the same image
@@ -78,18 +78,18 @@ def kernel_of(system: Path) -> Kernel:
     return Kernel(system / "kernel")
 
 
-def prepare(places: NodePlaces, files: Sequence[OwnFile], disks: Sequence[Disk]) -> None:
+def prepare(paths: NodePaths, files: Sequence[OwnFile], disks: Sequence[Disk]) -> None:
     """Write one machine's seed archive and create its empty data disks."""
-    places.directory.mkdir(parents=True, mode=0o755, exist_ok=True)
-    write_durably(places.seed, archive((*files, *disk_names(disks))))
+    paths.directory.mkdir(parents=True, mode=0o755, exist_ok=True)
+    write_durably(paths.seed, archive((*files, *disk_names(disks))))
     for number, disk in enumerate(disks):
-        with places.data(number).open("wb") as file:
+        with paths.data(number).open("wb") as file:
             file.truncate(disk.size_mib << 20)
 
 
-def disks_of(places: NodePlaces, system: Path, disks: Sequence[Disk]) -> Disks:
+def disks_of(paths: NodePaths, system: Path, disks: Sequence[Disk]) -> Disks:
     """The paths of one machine's disks."""
-    return Disks(system / DISK, places.own, places.seed, tuple(places.data(n) for n in range(len(disks))))
+    return Disks(system / DISK, paths.own, paths.seed, tuple(paths.data(n) for n in range(len(disks))))
 
 
 def disk_names(disks: Sequence[Disk]) -> tuple[OwnFile, ...]:

@@ -14,7 +14,7 @@ from pathlib import Path
 from fournines.cluster.topology import Cluster, Node
 from fournines.lab.network.bridges import segments
 from fournines.lab.network.ports import ports_of
-from fournines.lab.paths import NodePlaces
+from fournines.lab.paths import NodePaths
 from fournines.lab.process import run
 
 TRUSTED = "etc/ssl/certs/ca-certificates.crt"
@@ -84,15 +84,15 @@ def interfaces(cluster: Cluster, node: Node) -> str:
         f"auto {name}\niface {name} inet {settings}" for name, settings in stanzas.items())
 
 
-def write(places: NodePlaces, files: tuple[OwnFile, ...]) -> None:
+def write(paths: NodePaths, files: tuple[OwnFile, ...]) -> None:
     """Create the node's directories and write its files into the overlay's upper layer."""
-    for directory in (places.upper, places.work, places.root, places.srv):
+    for directory in (paths.upper, paths.work, paths.root, paths.srv):
         directory.mkdir(parents=True, mode=0o755)
         directory.chmod(0o755)   # whatever the umask: the upper directory is the node's root directory
     for file in files:
-        path = places.upper / file.path
-        for above in reversed(path.relative_to(places.upper).parents):
-            directory = places.upper / above
+        path = paths.upper / file.path
+        for above in reversed(path.relative_to(paths.upper).parents):
+            directory = paths.upper / above
             private = above.parts[:1] == ("root",)
             directory.mkdir(exist_ok=True)
             directory.chmod(0o700 if private else 0o755)
@@ -100,13 +100,13 @@ def write(places: NodePlaces, files: tuple[OwnFile, ...]) -> None:
         path.chmod(file.mode)
 
 
-def mount(places: NodePlaces, image: Path, name: str) -> None:
+def mount(paths: NodePaths, image: Path, name: str) -> None:
     """Mount the overlay of the node's files and the image."""
     run(["mount", "-t", "overlay", name, "-o",
-         f"lowerdir={image},upperdir={places.upper},workdir={places.work}", str(places.root)])
+         f"lowerdir={image},upperdir={paths.upper},workdir={paths.work}", str(paths.root)])
 
 
-def unmount(places: NodePlaces) -> None:
+def unmount(paths: NodePaths) -> None:
     """Does nothing if it is not mounted."""
-    while places.root.is_mount():
-        run(["umount", str(places.root)])
+    while paths.root.is_mount():
+        run(["umount", str(paths.root)])

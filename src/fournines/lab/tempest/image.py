@@ -11,7 +11,7 @@ from fournines.lab.events import Progress
 from fournines.lab.image import builder
 from fournines.lab.image.apt_sources import archives
 from fournines.lab.image.recipe import recipe_for
-from fournines.lab.paths import Places
+from fournines.lab.paths import Paths
 
 PACKAGES = ("ca-certificates", "iputils-ping", "netbase", "openssh-client", "python3-openstacksdk",
             "python3-stestr", "tempest")
@@ -19,10 +19,10 @@ PLUGINS = {"gnocchi": "telemetry-tempest-plugin", "heat": "heat-tempest-plugin",
            "octavia": "octavia-tempest-plugin"}
 
 
-def ensure_tempest_image(distro: Distro, progress: Progress, places: Places,
+def ensure_tempest_image(distro: Distro, progress: Progress, paths: Paths,
                          services: Collection[str] = ()) -> Path:
     """Return the root directory of the image with the plugins of ``services``, built unless it is cached."""
     packages = (*PACKAGES, *(plugin for service, plugin in PLUGINS.items() if service in services))
     recipe = replace(recipe_for(distro, archives(distro.codename)), distro=distro.name, packages=packages,
                      unwanted=(), files=(), environment="", parts=())
-    return builder.root_of(builder.ensure(places.tools, recipe, progress))
+    return builder.root_of(builder.ensure(paths.tools, recipe, progress))

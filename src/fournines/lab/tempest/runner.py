@@ -18,7 +18,7 @@ from fournines.lab import guest
 from fournines.lab.client import client_argv
 from fournines.lab.events import Event, Progress, silently
 from fournines.lab.image.builder import in_namespaces
-from fournines.lab.paths import Places
+from fournines.lab.paths import Paths
 from fournines.lab.process import run
 from fournines.lab.tempest.config import PASSWORD_VARIABLES, Cloud, include_list, selection, tempest_conf
 from fournines.lab.tempest.image import ensure_tempest_image
@@ -81,7 +81,7 @@ def run_tempest(cluster: Cluster, credentials: Mapping[str, str], directory: Pat
         raise LabError(f"{options.regex!r} is not a usable regular expression: {problem.msg}",
                        hint="for example: tempest.api.image or 'identity|volume'") from None
     client = client_argv(cluster, ())
-    root = ensure_tempest_image(cluster.platform.distro, progress, Places(),
+    root = ensure_tempest_image(cluster.platform.distro, progress, Paths(),
                                 getattr(cluster.layers.get("api"), "services", ()))
     image = options.guest_image or guest.ensure_guest_image(progress)
     make_private_directory(directory)

@@ -43,7 +43,7 @@ def parse_accepted(reply: JsonValue) -> bool | Absent:
 def usable(site: Site) -> Predicate:
     """Fournines's user is enabled, and no Keystone refuses its password. Keystone need not be running."""
     return All((OnAny(site.controllers, Fact(records.FACTS, "users", Test.HAS, records.own_login(site).user)),
-                Not(Surely(OnAny(site.controllers, Fact(ACCEPTED, wanted=False))))))
+                Not(Surely(OnAny(site.controllers, Fact(ACCEPTED, desired=False))))))
 
 
 def invariant(site: Site) -> Invariant:

@@ -55,9 +55,9 @@ def _request(site: Site, node: Node, command: str, arguments: Mapping[str, objec
 
 def list_request(site: Site, node: Node, service: ApiService, registry: Registry) -> Run:
     """Read a list from the node's own member of the service."""
-    wanted = {"url": service.member_url(site, node) + registry.path, "key": registry.key,
-              "fields": registry.fields, "headers": dict(registry.headers)}
-    return _request(site, node, "list", {"lists": {"rows": wanted}})
+    desired = {"url": service.member_url(site, node) + registry.path, "key": registry.key,
+               "fields": registry.fields, "headers": dict(registry.headers)}
+    return _request(site, node, "list", {"lists": {"rows": desired}})
 
 
 def rows(reply: JsonValue) -> list[list[Any]]:
@@ -111,8 +111,8 @@ def _subnet(site: Site) -> dict[str, Any]:
 
 def _has_external_network(site: Site) -> Predicate:
     subnet = _subnet(site)
-    wanted = _describe(*(subnet[field] for field in _SUBNET_FIELDS))
-    return OnAny(site.controllers, Fact(SUBNETS, test=Test.HAS, wanted=wanted))
+    desired = _describe(*(subnet[field] for field in _SUBNET_FIELDS))
+    return OnAny(site.controllers, Fact(SUBNETS, test=Test.HAS, desired=desired))
 
 
 def steps(site: Site) -> Iterator[Step]:

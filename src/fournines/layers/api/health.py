@@ -8,7 +8,17 @@ from dataclasses import dataclass
 from functools import partial
 
 from fournines.blueprint.contribution import Invariant, Members
-from fournines.blueprint.predicate import All, Answers, Either, Fact, Judgement, OnAny, OnEvery, Predicate
+from fournines.blueprint.predicate import (
+    All,
+    Answers,
+    Either,
+    Evaluation,
+    Fact,
+    OnAny,
+    OnEvery,
+    Predicate,
+    evaluate,
+)
 from fournines.blueprint.requests import HttpGet, JsonValue, TcpConnect
 from fournines.blueprint.snapshot import Absent, Probe, Snapshot, Unreadable
 from fournines.blueprint.unit_active import active
@@ -70,12 +80,12 @@ class Serves:
     service: str
     route: str
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         name = f"{self.route}.{self.service}"
         seen = Fact(REQUESTS, name).seen(snapshot, node)
         truth, reason = (seen.ok, seen.reason) if isinstance(seen, Response) else (None, str(seen))
         because = reason or str(self)
-        return Judgement(truth, f"{node}: {because}", ((node, f"{REQUESTS}.{name}", because),))
+        return Evaluation(truth, f"{node}: {because}", ((node, f"{REQUESTS}.{name}", because),))
 
     def __str__(self) -> str:
         return f"{self.service} serves a request{' through the VIP' if self.route == records.VIP else ''}"
@@ -89,9 +99,9 @@ class ServesAny:
     nodes: tuple[str, ...]
     part: Serves
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
-        on_any = OnAny(self.nodes, self.part).judge(snapshot, node)
-        return on_any if on_any.truth else OnEvery(self.nodes, self.part).judge(snapshot, node)
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
+        on_any = evaluate(OnAny(self.nodes, self.part), snapshot, node)
+        return on_any if on_any.truth else evaluate(OnEvery(self.nodes, self.part), snapshot, node)
 
     def __str__(self) -> str:
         return str(self.part)
@@ -201,7 +211,7 @@ def probes(site: Site) -> tuple[Probe, ...]:
 
 def healthy(service: ApiService) -> Predicate:
     """The service's health page returns 200 on this node."""
-    return Fact(health_probe(service), wanted=_OK)
+    return Fact(health_probe(service), desired=_OK)
 
 
 def runs(unit: str) -> Predicate:
@@ -214,7 +224,7 @@ def ready(service: ApiService, unit: str) -> Predicate:
     if unit not in service.daemons:
         return healthy(service)
     ports = tuple(Fact(frontend_probe(each)) for each in service.frontends if each.unit == unit)
-    pages = (Fact(_page_probe(each), wanted=_OK) for each in service.frontends
+    pages = (Fact(_page_probe(each), desired=_OK) for each in service.frontends
              if each.unit == unit and each.wsgi)
     return All((runs(unit), *ports, *pages)) if ports else runs(unit)
 

@@ -80,10 +80,10 @@ def bootstrap_request(site: Site, node: Node, *, administrator: bool = False) ->
 def apply_request(site: Site, node: Node) -> Run:
     """Create all other records through this node's Keystone."""
     own = own_login(site)
-    wanted = {**_wanted(site), "mark": mark(site), "url": f"{KEYSTONE.member_url(site, node)}/v3",
-              "admin": {"user": own.user, "project": ADMIN_PROJECT, "password": own.password},
-              "successors": _successors(site), "retired": _retired(site)}
-    return Run((*NODE_PYTHON, SCRIPT, "apply"), stdin=json.dumps(wanted), timeout_s=300.0)
+    desired = {**_desired(site), "mark": mark(site), "url": f"{KEYSTONE.member_url(site, node)}/v3",
+               "admin": {"user": own.user, "project": ADMIN_PROJECT, "password": own.password},
+               "successors": _successors(site), "retired": _retired(site)}
+    return Run((*NODE_PYTHON, SCRIPT, "apply"), stdin=json.dumps(desired), timeout_s=300.0)
 
 
 def serve_request(site: Site, node: Node) -> Run:
@@ -139,7 +139,7 @@ def headers(site: Site) -> dict[str, dict[str, str]]:
 
 def mark(site: Site, *, former: bool = False) -> str:
     """The service project's description when all records exist. The digest reveals no password."""
-    digest = hashlib.sha256(json.dumps(_wanted(site, former), sort_keys=True).encode()).hexdigest()[:16]
+    digest = hashlib.sha256(json.dumps(_desired(site, former), sort_keys=True).encode()).hexdigest()[:16]
     return f"Accounts of the services, made by Fournines ({digest})"
 
 
@@ -153,7 +153,7 @@ def complete(site: Site, *, former: bool = False) -> Predicate:
     """All other records were applied with the current settings, and still exist. With ``former``, by a
     version in which Fournines had no user of its own."""
     users = dict.fromkeys(user["name"] for user in _users(site, former))
-    return All((Fact(FACTS, "mark", wanted=mark(site, former=former)),
+    return All((Fact(FACTS, "mark", desired=mark(site, former=former)),
                 *(Fact(FACTS, "users", Test.HAS, user) for user in users),
                 *(Not(Fact(FACTS, "users", Test.HAS, user)) for user in _retired(site)),
                 *(Fact(FACTS, "users", Test.HAS, f"{domain.administrator}@{domain.name}")
@@ -179,7 +179,7 @@ def _endpoints(site: Site, service: ApiService) -> tuple[Fact, ...]:
                  for each in INTERFACES)
 
 
-def _wanted(site: Site, former: bool = False) -> Mapping[str, JsonValue]:
+def _desired(site: Site, former: bool = False) -> Mapping[str, JsonValue]:
     users = _users(site, former)
     admin: JsonValue = {"user": ADMIN, "project": ADMIN_PROJECT, "password": site.secret(ADMIN_SECRET)}
     domains: list[JsonValue] = [

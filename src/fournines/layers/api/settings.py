@@ -247,8 +247,8 @@ def authtoken(site: Site, user: str, secret: str) -> Section:
 
 def token_cache_secrets(cluster: Cluster) -> tuple[SecretNeed, ...]:
     """The key of the cached tokens, in a cluster that has TLS or the firewall."""
-    wanted = "cache" in cluster.layers and (cluster.tls.apis or "firewall" in cluster.layers)
-    return (SecretNeed(TOKEN_CACHE_SECRET, SecretKind.PASSWORD),) if wanted else ()
+    desired = "cache" in cluster.layers and (cluster.tls.apis or "firewall" in cluster.layers)
+    return (SecretNeed(TOKEN_CACHE_SECRET, SecretKind.PASSWORD),) if desired else ()
 
 
 def _token_cache_protection(site: Site) -> Section:

@@ -43,14 +43,15 @@ def _encrypted(cluster: Cluster, listener: Listener) -> Listener:
 
 def _contribute(site: Site) -> Contribution:
     names, answers = site.controllers, Answers(health.MEMCACHED)
-    guard = Service(artifacts.GUARD_UNIT, names, artifacts.GUARD_FILES, Gate(Fact(health.GUARD), _READY_S))
+    watchdog = Service(artifacts.WATCHDOG_UNIT, names, artifacts.WATCHDOG_FILES,
+                       Gate(Fact(health.WATCHDOG), _READY_S))
     reloads = artifacts.reloads(site)
     return Contribution(
         packages=dict.fromkeys(names, site.distribution.packages.cache),
         files={node.name: artifacts.files(site, node) for node in site.cluster.controllers},
         services=(Service(artifacts.UNIT, names, (artifacts.DROP_IN,), Gate(answers, _READY_S),
                           others_ok=OnOthers(names, answers)),
-                  *((guard,) if artifacts.guarded(site) else ())),
+                  *((watchdog,) if artifacts.guarded(site) else ())),
         steps=tuple(each.step(site) for each in reloads),
         probes=(*health.probes(site), *(each.probe() for each in reloads)),
         invariants=health.invariants(site),

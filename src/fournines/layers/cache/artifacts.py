@@ -18,8 +18,8 @@ PORT = backends.CACHE_PORT
 UNIT = "memcached.service"
 DROP_IN = f"/etc/systemd/system/{UNIT}.d/fournines.conf"
 STATS_SCRIPT = "/usr/lib/fournines/cache_stats"
-GUARD_UNIT, GUARD = "fournines-cache-guard.service", "/usr/lib/fournines/cache_guard.py"
-GUARD_FILES = (f"/etc/systemd/system/{GUARD_UNIT}", GUARD)
+WATCHDOG_UNIT, WATCHDOG = "fournines-cache-guard.service", "/usr/lib/fournines/cache_guard.py"
+WATCHDOG_FILES = (f"/etc/systemd/system/{WATCHDOG_UNIT}", WATCHDOG)
 _LOOPBACK = "127.0.0.1"
 _REFRESH = ('exec 3<>"/dev/tcp/$0/$1" && printf "refresh_certs\\r\\n" >&3 && read -r -t 5 reply <&3 '
             '&& echo "$reply" >&2 && [[ $reply = OK* ]]')
@@ -56,8 +56,8 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     return (NodeFile(DROP_IN, systemd.emit(_drop_in(site, node)).encode()),
             script("cache", STATS_SCRIPT),
             *(_identity(site).files(site, node) if site.cluster.tls.backends else ()),
-            *((NodeFile(GUARD_FILES[0], systemd.emit(_guard_unit(site, node)).encode()),
-               script("cache", GUARD)) if guarded(site) else ()))
+            *((NodeFile(WATCHDOG_FILES[0], systemd.emit(_watchdog_unit(site, node)).encode()),
+               script("cache", WATCHDOG)) if guarded(site) else ()))
 
 
 def _drop_in(site: Site, node: Node) -> systemd.Document:
@@ -88,9 +88,9 @@ def _listening(site: Site, node: Node) -> tuple[str, ...]:
                                   f"ssl_ca_cert={identity.ca},ssl_verify_mode=2,ssl_session_cache")
 
 
-def _guard_unit(site: Site, node: Node) -> systemd.Document:
+def _watchdog_unit(site: Site, node: Node) -> systemd.Document:
     """The cache flusher needs no privileges."""
-    command = (GUARD, local_address(site.cluster, node), backends.cache_address(site.cluster), PORT)
+    command = (WATCHDOG, local_address(site.cluster, node), backends.cache_address(site.cluster), PORT)
     return systemd.document({
         "Unit": {"Description": "Empties this node's memcached when another is in use",
                  "StartLimitIntervalSec": 0},

@@ -9,10 +9,10 @@ from fournines.blueprint.predicate import Answers, Fact, OnEvery
 from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.unit_active import active
-from fournines.layers.cache.artifacts import GUARD_UNIT, PORT, STATS_SCRIPT, guarded, local_address
+from fournines.layers.cache.artifacts import PORT, STATS_SCRIPT, WATCHDOG_UNIT, guarded, local_address
 from fournines.layers.layer import Site
 
-MEMCACHED, GUARD = "cache.memcached", "cache.guard"
+MEMCACHED, WATCHDOG = "cache.memcached", "cache.guard"
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,7 +40,7 @@ def probes(site: Site) -> tuple[Probe, ...]:
     stats = {node.name: Run((STATS_SCRIPT, local_address(site.cluster, node), str(PORT)), timeout_s=3.0)
              for node in site.cluster.controllers}
     return (Probe(MEMCACHED, stats, parse_memcached),
-            *((active(GUARD, GUARD_UNIT, guarded(site)),) if guarded(site) else ()))
+            *((active(WATCHDOG, WATCHDOG_UNIT, guarded(site)),) if guarded(site) else ()))
 
 
 def members(site: Site) -> Members:
@@ -55,5 +55,5 @@ def invariants(site: Site) -> tuple[Invariant, ...]:
     if not guarded(site):
         return (answers,)
     return (answers, Invariant("the cache flusher runs beside every "
-                               "memcached", OnEvery(guarded(site), Fact(GUARD)),
-                               f"see journalctl -u {GUARD_UNIT} on that node; then: fournines apply"))
+                               "memcached", OnEvery(guarded(site), Fact(WATCHDOG)),
+                               f"see journalctl -u {WATCHDOG_UNIT} on that node; then: fournines apply"))

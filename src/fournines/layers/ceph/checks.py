@@ -6,7 +6,7 @@ import json
 from dataclasses import dataclass
 
 from fournines.blueprint.contribution import HealthCheck, Invariant, StorageReport
-from fournines.blueprint.predicate import All, Fact, FirstKnown
+from fournines.blueprint.predicate import All, Fact, FirstKnown, evaluate
 from fournines.blueprint.requests import JsonValue
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
 from fournines.findings import Severity
@@ -71,7 +71,7 @@ def _absorbs_loss(ceph: Topology) -> All | None:
 def invariants(ceph: Topology) -> tuple[Invariant, ...]:
     """Only what needs a person is required. Most warnings pass by themselves, and stop no operation."""
     def none(field: str) -> FirstKnown:
-        return FirstKnown(ceph.monitors, Fact(CHECKS, field, wanted=()))
+        return FirstKnown(ceph.monitors, Fact(CHECKS, field, desired=()))
 
     detail, more = "see `ceph health detail` on a controller", "delete data or add OSDs; see `ceph osd df`"
     absorbs = _absorbs_loss(ceph)
@@ -92,6 +92,6 @@ def report(ceph: Topology, snapshot: Snapshot) -> StorageReport | None:
     if checks is None or usage is None:
         return StorageReport("ceph", checks.raised) if checks else None
     absorbs = _absorbs_loss(ceph)
-    fits = FirstKnown(ceph.monitors, absorbs).judge(snapshot, "").truth if absorbs else None
+    fits = evaluate(FirstKnown(ceph.monitors, absorbs), snapshot, "").truth if absorbs else None
     return StorageReport("ceph", checks.raised, usage.used << 10, sum(usage.sizes.values()) << 10,
                          usage.fullest, fits)

@@ -52,7 +52,7 @@ def _removed_storage(departure: Departure) -> tuple[str, ...]:
 
 
 def _is_emptied(node: str) -> Predicate:
-    return Either((Fact(lost_osds.host_name(node), "osds", wanted=()),
+    return Either((Fact(lost_osds.host_name(node), "osds", desired=()),
                    Fact(f"ceph.safe to destroy {node}", "ok", reason="reason")))
 
 
@@ -104,7 +104,7 @@ def _empty(monitors: Split, node: str) -> Work:
     safe = Run(("sh", "-c", _SAFE, "sh", node), check=False)
     restore = Step(f"ceph: give {node} its CRUSH weights back", On.FIRST,
                    dict.fromkeys(monitors.staying, weights("restore")), "its removal was interrupted",
-                   unless=Fact(lost_osds.host_name(node), "osds", wanted=()), only_if=health.IN_QUORUM,
+                   unless=Fact(lost_osds.host_name(node), "osds", desired=()), only_if=health.IN_QUORUM,
                    refusal=f"ceph config-key get fournines/weights/{node} has them")
     return Work((monitors.step(f"ceph: move the data off {node}", "every object keeps all its replicas",
                                lambda _: weights("empty"), done=_is_emptied(node), healthy=health.IN_QUORUM,
@@ -140,11 +140,11 @@ def _remove_monitor(monitors: Split, node: str) -> Step:
     return monitors.step(
         f"ceph: remove the monitor of {node}", "the others count it towards their majority",
         lambda _: (Run(("ceph", "mon", "remove", node), timeout_s=COMMAND_S),),
-        done=Not(Fact(MONITOR_NAMES, test=Test.HAS, wanted=node)), healthy=Answers(health.MONITOR))
+        done=Not(Fact(MONITOR_NAMES, test=Test.HAS, desired=node)), healthy=Answers(health.MONITOR))
 
 
 def _purge(monitors: Split, node: str) -> Step:
     return monitors.step(
         f"ceph: purge the OSDs of {node}", "the other OSDs have all their data",
         lambda _: (Run(("sh", "-c", _PURGE, "sh", node), timeout_s=START_S),),
-        done=Fact(lost_osds.host_name(node), "exists", wanted=False), healthy=Answers(health.MONITOR))
+        done=Fact(lost_osds.host_name(node), "exists", desired=False), healthy=Answers(health.MONITOR))

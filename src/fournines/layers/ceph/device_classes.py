@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
 from fournines.blueprint.contribution import Invariant
-from fournines.blueprint.predicate import All, Fact, FirstKnown, Judgement
+from fournines.blueprint.predicate import All, Evaluation, Fact, FirstKnown, evaluate
 from fournines.blueprint.snapshot import Snapshot
 from fournines.errors import ClusterFileError
 from fournines.findings import Finding, Severity
@@ -33,15 +33,15 @@ class HoldsReplicas:
     ceph: Topology
     name: str
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         state = snapshot.value(node, health.CLUSTER)
         if not isinstance(state, health.ClusterState):
-            return Fact(health.CLUSTER).judge(snapshot, node)
+            return evaluate(Fact(health.CLUSTER), snapshot, node)
         domains = {self.ceph.racks.get(host, host) for host in state.classes.get(self.name, ())}
         because = (f"class {self.name} has OSDs in {len(domains)} of the {REPLICAS} "
                    f"{self.ceph.failure_domain}s that it needs; Ceph has {', '.join(state.classes)}")
-        return Judgement(len(domains) >= REPLICAS, f"{node}: {because}",
-                         ((node, f"{health.CLUSTER}.classes.{self.name}", str(len(domains))),))
+        return Evaluation(len(domains) >= REPLICAS, f"{node}: {because}",
+                          ((node, f"{health.CLUSTER}.classes.{self.name}", str(len(domains))),))
 
     def __str__(self) -> str:
         return f"class {self.name} has OSDs in {REPLICAS} {self.ceph.failure_domain}s"
@@ -54,13 +54,13 @@ class HasRule:
     pool: str
     rule: str
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         state = snapshot.value(node, health.CLUSTER)
         if not isinstance(state, health.ClusterState):
-            return Fact(health.CLUSTER).judge(snapshot, node)
+            return evaluate(Fact(health.CLUSTER), snapshot, node)
         seen = state.pools.get(self.pool, "missing")
-        return Judgement(seen.endswith(f"rule {self.rule}"), f"{node}: pool {self.pool}: {seen}",
-                         ((node, f"{health.CLUSTER}.pools.{self.pool}", seen),))
+        return Evaluation(seen.endswith(f"rule {self.rule}"), f"{node}: pool {self.pool}: {seen}",
+                          ((node, f"{health.CLUSTER}.pools.{self.pool}", seen),))
 
     def __str__(self) -> str:
         return f"pool {self.pool} has the rule {self.rule}"

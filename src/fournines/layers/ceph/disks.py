@@ -75,7 +75,7 @@ def replace(ceph: Topology, node: str, osd: str, device: str) -> Work:
         return Run(("ceph", "--connect-timeout=10", "osd", *words), check=check,
                    timeout_s=procedures.COMMAND_S if check else health.QUERY_TIMEOUT_S)
 
-    purged = FirstKnown(ceph.monitors, Fact(_UUID, test=Test.NE, wanted=uuid))
+    purged = FirstKnown(ceph.monitors, Fact(_UUID, test=Test.NE, desired=uuid))
     replaced = Not(Fact(health.DISKS, "osds", Test.HAS, osd))
     has_data = Either((purged, lost_osds.all_active(ceph.monitors)))
     may_stop = Either((purged, FirstKnown(ceph.monitors, Fact(_MAY_STOP, "ok", reason="reason"))))
@@ -86,7 +86,7 @@ def replace(ceph: Topology, node: str, osd: str, device: str) -> Work:
                  dict.fromkeys(ceph.monitors, (monitors("down", number, check=True),
                                                monitors("purge", number, "--force", check=True))),
                  "the other OSDs have its data", unless=purged,
-                 only_if=All((health.IN_QUORUM, Fact(_UUID, wanted=uuid))),
+                 only_if=All((health.IN_QUORUM, Fact(_UUID, desired=uuid))),
                  refusal="bring back a majority of the monitors", until=Gate(purged, procedures.COMMAND_S),
                  needs=(stop.name,))
     create = Step(f"ceph: create an OSD on {device}", On.EACH,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-from fournines.blueprint.predicate import Judgement
+from fournines.blueprint.predicate import Evaluation
 from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
 
@@ -63,15 +63,15 @@ class NoOtherCluster:
     fsid: str | None
     """None for clients of an external cluster, where only daemons that read /etc/ceph/ceph.conf object."""
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         data = snapshot.value(node, DATA)
         consulted = ((node, DATA, str(data)),)
         if not isinstance(data, CephData):
-            return Judgement(None, f"{node}: {DATA}: {data}", consulted)
+            return Evaluation(None, f"{node}: {DATA}: {data}", consulted)
         foreign = [f"{path} belongs to " + (f"Ceph cluster {fsid}" if fsid else "an unknown Ceph cluster")
                    for kind, path, fsid in data.found
                    if fsid != self.fsid and (self.fsid is not None or kind in (MONITOR, OSD))]
-        return Judgement(not foreign, f"{node}: {'; '.join(foreign) or self}", consulted)
+        return Evaluation(not foreign, f"{node}: {'; '.join(foreign) or self}", consulted)
 
     def __str__(self) -> str:
         return "the node holds no data of another Ceph cluster"

@@ -49,8 +49,8 @@ def readers(clients: Iterable[RbdClient]) -> dict[tuple[str, str], tuple[str, st
         for node in client.nodes:
             groups.setdefault((node, client.user), {})[client.group] = None
     found = {}
-    for (node, user), wanted in groups.items():
-        names = [name for name in wanted if name != "root"]
+    for (node, user), desired in groups.items():
+        names = [name for name in desired if name != "root"]
         if names[2:]:
             raise ClusterFileError([Finding(
                 Severity.ERROR, f"{', '.join(names)} share the Ceph user {user} on {node}, but only two can "

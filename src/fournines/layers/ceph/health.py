@@ -13,12 +13,13 @@ from fournines.blueprint.predicate import (
     All,
     Answers,
     Either,
+    Evaluation,
     Fact,
     FirstKnown,
-    Judgement,
     OnEvery,
     Predicate,
     Test,
+    evaluate,
 )
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run, UnixAsk
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
@@ -266,13 +267,13 @@ class Replicated:
     sized: bool = True
     """Whether the sizes matter."""
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         seen = str(Fact(CLUSTER, f"pools.{self.pool}").seen(snapshot, node))
         found = re.fullmatch(r"size (\d+), min_size (\d+), rule (.*)", seen)
         truth = found and found[3] != self.outdated and (
             not self.sized or (int(found[1]) >= REPLICAS and int(found[2]) >= MIN_SIZE))
-        return Judgement(truth, f"{node}: pool {self.pool}: {seen}",
-                         ((node, f"{CLUSTER}.pools.{self.pool}", seen),))
+        return Evaluation(truth, f"{node}: pool {self.pool}: {seen}",
+                          ((node, f"{CLUSTER}.pools.{self.pool}", seen),))
 
     def __str__(self) -> str:
         return f"pool {self.pool} has {'enough replicas, and ' * self.sized}not the rule {self.outdated}"
@@ -291,14 +292,14 @@ class HasUsers:
     former: tuple[str, ...] = ()
     """Digests that also pass: those of the same users as earlier versions created them."""
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         state = snapshot.value(node, CLUSTER)
         if not isinstance(state, ClusterState):
-            return Judgement(None, f"{node}: {CLUSTER}: {state}", ((node, CLUSTER, str(state)),))
+            return Evaluation(None, f"{node}: {CLUSTER}: {state}", ((node, CLUSTER, str(state)),))
         found = {digest.split()[0] for digest in (*self.digests, *self.former) if digest in state.users}
         wrong = ", ".join(user for digest in self.digests if (user := digest.split()[0]) not in found)
         because = f"missing, or with another key or other capabilities: {wrong}" if wrong else str(self)
-        return Judgement(not wrong, f"{node}: {because}", ((node, f"{CLUSTER}.users", because),))
+        return Evaluation(not wrong, f"{node}: {because}", ((node, f"{CLUSTER}.users", because),))
 
     def __str__(self) -> str:
         return "every Ceph user has its key and capabilities"
@@ -310,12 +311,12 @@ class UpAndIn:
 
     storage: tuple[str, ...]
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
-        found = Fact(CLUSTER, "osds_up_and_in", reason="osds").judge(snapshot, node)
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
+        found = evaluate(Fact(CLUSTER, "osds_up_and_in", reason="osds"), snapshot, node)
         state, local = snapshot.value(node, CLUSTER), [snapshot.value(name, OSDS) for name in self.storage]
         failed = {number for each in local if isinstance(each, LocalOsds) for number in each.failed}
         if isinstance(state, ClusterState) and state.not_serving and failed.issuperset(state.not_serving):
-            return Judgement(True, f"{node}: only OSDs with a failed disk are down", found.consulted)
+            return Evaluation(True, f"{node}: only OSDs with a failed disk are down", found.consulted)
         return found
 
     def __str__(self) -> str:
@@ -345,7 +346,7 @@ def invariants(ceph: Topology, pools: Iterable[str], has_users: HasUsers) -> tup
                      OnEvery(with_disks, Fact(DISKS, "complete", reason="warning")),
                      "for a failed disk, insert a blank one and run fournines ceph replace-disk NODE",
                      Severity.WARNING)] if with_disks else []),
-        Invariant("Ceph accepts reads and writes", reported(Fact(BLOCKED, wanted=())), logs, service="ceph"),
+        Invariant("Ceph accepts reads and writes", reported(Fact(BLOCKED, desired=())), logs, service="ceph"),
         Invariant("every Ceph placement group is active and clean",
                   reported(Fact(CLUSTER, "clean", reason="placement_groups")),
                   "recovery is automatic while enough OSDs are up; follow it with `ceph status`",

@@ -81,7 +81,7 @@ def inactive_probe(monitors: tuple[str, ...]) -> Probe:
 
 def all_active(monitors: tuple[str, ...]) -> Predicate:
     """The running OSDs have every object."""
-    return FirstKnown(monitors, Fact(INACTIVE, wanted=()))
+    return FirstKnown(monitors, Fact(INACTIVE, desired=()))
 
 
 def probes(ceph: Topology, joining: tuple[str, ...]) -> tuple[Probe, ...]:
@@ -103,7 +103,7 @@ def steps(ceph: Topology, joining: tuple[str, ...]) -> Iterator[Step]:
     serving = All((started, all_active(first)))
     peered = wait("ceph: wait for the new OSDs", "an OSD that is down may have the only copy of an object",
                   serving, START_S, start_of("ceph", OSDS), start_of("ceph", MANAGERS))
-    none_down = All((started, *(Fact(host_name(node), "down", wanted=()) for node in joining)))
+    none_down = All((started, *(Fact(host_name(node), "down", desired=()) for node in joining)))
     purge = Step("ceph: purge lost OSDs", On.FIRST,
                  dict.fromkeys(first, tuple(Run(("sh", "-c", _PURGE_DOWN, "sh", node), timeout_s=START_S)
                                             for node in joining)),

@@ -51,7 +51,7 @@ def drain(site: Site, node: str) -> Work:
                          OnAny((node,), health.MAY_STOP_OSDS), "wait until it has recovered: ceph status")
     return Work(requires=(may_stop,)) + _flag(
         site, node, "ceph: set noout for the node", "set-group",
-        "its data is not copied elsewhere while it is down", Fact(NOOUT, test=Test.HAS, wanted=node))
+        "its data is not copied elsewhere while it is down", Fact(NOOUT, test=Test.HAS, desired=node))
 
 
 def resume(site: Site, node: str) -> Work:
@@ -63,4 +63,4 @@ def resume(site: Site, node: str) -> Work:
                          meter=health.recovery(topology.monitors(site.cluster)))
     return _flag(site, node, "ceph: unset noout for the node", "unset-group",
                  "Ceph replaces its OSDs again if they fail",
-                 Not(Fact(NOOUT, test=Test.HAS, wanted=node))).then(Work((recovered,)))
+                 Not(Fact(NOOUT, test=Test.HAS, desired=node))).then(Work((recovered,)))

@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from fournines.blueprint.predicate import Judgement
+from fournines.blueprint.predicate import Evaluation
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
 from fournines.layers.ceph.topology import REPLICAS
@@ -63,10 +63,10 @@ class HasRoom:
     lost: str = ""
     """The host that is left out, if the explanation should name it."""
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         usage = snapshot.value(node, USAGE)
         if not isinstance(usage, Usage):
-            return Judgement(None, f"{node}: {USAGE}: {usage}", ((node, USAGE, str(usage)),))
+            return Evaluation(None, f"{node}: {USAGE}: {usage}", ((node, USAGE, str(usage)),))
         sizes: Counter[str] = Counter()
         for host, domain in self.domains.items():
             sizes[domain] += usage.sizes.get(host, 0)
@@ -75,7 +75,7 @@ class HasRoom:
         because = (f"of {usage.used / _KIB_PER_GIB:.1f} GiB, the other OSDs can take "
                    f"{fits / _KIB_PER_GIB:.1f} GiB before they are {NEARFULL:.0%} full")
         because = f"without {self.lost}: {because}" if self.lost else because
-        return Judgement(fits >= REPLICAS * replica, because, ((node, USAGE, because),))
+        return Evaluation(fits >= REPLICAS * replica, because, ((node, USAGE, because),))
 
     def __str__(self) -> str:
         return "the other OSDs have room for all replicas"

@@ -24,18 +24,18 @@ _RUNS = "compute.ceilometer"
 _READY_S = 120.0
 
 
-def _is_wanted(cluster: Cluster) -> bool:
+def _is_desired(cluster: Cluster) -> bool:
     return "ceilometer" in getattr(cluster.layers.get("api"), "services", ())
 
 
 def packages(cluster: Cluster) -> tuple[str, ...]:
     """What a compute needs for it."""
-    return cluster.platform.release.packages["compute.ceilometer"] if _is_wanted(cluster) else ()
+    return cluster.platform.release.packages["compute.ceilometer"] if _is_desired(cluster) else ()
 
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     """Its configuration and unit. On a controller, ceilometer.conf belongs to the other agents."""
-    if not _is_wanted(site.cluster):
+    if not _is_desired(site.cluster):
         return ()
     messaging = oslo.messaging(site, BrokerAccount("ceilometer", "api.ceilometer.broker"))
     config = ini.oslo({"DEFAULT": {"use_stderr": True, "host": node.name, **messaging["DEFAULT"]},
@@ -51,22 +51,22 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
 
 def services(cluster: Cluster, nodes: tuple[str, ...]) -> tuple[Service, ...]:
     """The agent."""
-    return (Service(UNIT, nodes, (CONFIG, UNIT_FILE), Gate(Fact(_RUNS), _READY_S)),) * _is_wanted(cluster)
+    return (Service(UNIT, nodes, (CONFIG, UNIT_FILE), Gate(Fact(_RUNS), _READY_S)),) * _is_desired(cluster)
 
 
 def after_change(site: Site, former: Sequence[Cluster]) -> Work:
     """Stop the agent if the service was removed."""
-    is_removed = any(map(_is_wanted, former)) and not _is_wanted(site.cluster)
+    is_removed = any(map(_is_desired, former)) and not _is_desired(site.cluster)
     computes = tuple(node.name for node in site.cluster.with_role(COMPUTE))
     return retire("compute", (UNIT,) * is_removed, computes)
 
 
 def probes(cluster: Cluster, nodes: tuple[str, ...]) -> tuple[Probe, ...]:
     """Whether it is active."""
-    return (active(_RUNS, UNIT, nodes),) * _is_wanted(cluster)
+    return (active(_RUNS, UNIT, nodes),) * _is_desired(cluster)
 
 
 def invariants(cluster: Cluster, nodes: tuple[str, ...]) -> tuple[Invariant, ...]:
     """No other agent measures the instances of a compute."""
     return (Invariant("Ceilometer's agent runs on every compute", OnEvery(nodes, Fact(_RUNS)),
-                      f"see journalctl -u {UNIT} on that node"),) * _is_wanted(cluster)
+                      f"see journalctl -u {UNIT} on that node"),) * _is_desired(cluster)

@@ -29,8 +29,8 @@ SST_SECRET = "database.sst"           # noqa: S105 - the secret's name
 SETTINGS_FILE = "/etc/fournines/galera.json"
 ACCOUNTS_SCRIPT, ACCOUNTS_SETTINGS = f"{SCRIPTS}/sql_accounts.py", "/etc/fournines/sql.json"
 DATA_SCRIPT = f"{SCRIPTS}/mysql_data.py"
-MARIADB_UNIT, HEALTH_UNIT, GUARD_UNIT = ("mariadb.service", "fournines-galera-health.service",
-                                         "fournines-galera-guard.service")
+MARIADB_UNIT, HEALTH_UNIT, WATCHDOG_UNIT = ("mariadb.service", "fournines-galera-health.service",
+                                            "fournines-galera-guard.service")
 DROP_IN = f"/etc/systemd/system/{MARIADB_UNIT}.d/fournines.conf"
 TOKEN = "/run/fournines/galera-bootstrap"  # noqa: S105 - a one-time permission, not a password
 
@@ -56,7 +56,7 @@ def files(site: Site, spec: DatabaseSpec, node: Node) -> tuple[NodeFile, ...]:
                  (json.dumps(accounts_settings(site.distribution.layout), indent=1) + "\n").encode()),
         NodeFile(DROP_IN, systemd.emit(drop_in(site)).encode()),
         NodeFile(f"/etc/systemd/system/{HEALTH_UNIT}", systemd.emit(health_unit(site)).encode()),
-        NodeFile(f"/etc/systemd/system/{GUARD_UNIT}", systemd.emit(guard_unit(site)).encode()),
+        NodeFile(f"/etc/systemd/system/{WATCHDOG_UNIT}", systemd.emit(watchdog_unit(site)).encode()),
         *encryption.files(site, node),
         *(script("database", f"{SCRIPTS}/{name}") for name in SCRIPT_NAMES))
 
@@ -198,7 +198,7 @@ def health_unit(site: Site) -> systemd.Document:
         "Install": {"WantedBy": "multi-user.target"}})
 
 
-def guard_unit(site: Site) -> systemd.Document:
+def watchdog_unit(site: Site) -> systemd.Document:
     """The recovery daemon restarts a member that runs without quorum while the others wait for it."""
     return systemd.document({
         "Unit": {"Description": "Return of this Galera member after the loss of quorum", "After": HEALTH_UNIT,

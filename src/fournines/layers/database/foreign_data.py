@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from fournines.blueprint.predicate import Either, Fact, Judgement, Predicate
+from fournines.blueprint.predicate import Either, Evaluation, Fact, Predicate
 from fournines.blueprint.requests import ReadFile, WriteFile
 from fournines.blueprint.snapshot import Probe, Snapshot
 from fournines.blueprint.steps import On, Step
@@ -24,17 +24,17 @@ class SameHistory:
 
     members: tuple[str, ...]
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         found = {each: Fact(health.HISTORY, "uuid").seen(snapshot, each) for each in self.members}
         consulted = tuple((each, f"{health.HISTORY}.uuid", str(uuid)) for each, uuid in found.items())
         if unknown := [f"{each}: {uuid}" for each, uuid in found.items() if not isinstance(uuid, str)]:
-            return Judgement(None, "; ".join(unknown), consulted)
+            return Evaluation(None, "; ".join(unknown), consulted)
         others = [f"{each} has {uuid}"
                   for each, uuid in found.items() if uuid not in (found[node], ZERO_UUID)]
         if others and found[node] != ZERO_UUID:
-            return Judgement(False, f"{node} has the databases of Galera cluster {found[node]}, but "
-                                    f"{', '.join(others)}", consulted)
-        return Judgement(True, f"{node}: {self}", consulted)
+            return Evaluation(False, f"{node} has the databases of Galera cluster {found[node]}, but "
+                                     f"{', '.join(others)}", consulted)
+        return Evaluation(True, f"{node}: {self}", consulted)
 
     def __str__(self) -> str:
         return "its data are of the same Galera cluster as the other members'"

@@ -18,14 +18,14 @@ from fournines.layers.database.artifacts import (
     ACCOUNTS_SCRIPT,
     DATA_SCRIPT,
     DATADIR,
-    GUARD_UNIT,
     HEALTH_ACCOUNT,
     HEALTH_PORT,
     MARIADB_UNIT,
+    WATCHDOG_UNIT,
 )
 from fournines.layers.database.node.galera_start import ZERO_UUID, position_in
 
-STATE, HISTORY, OWN, GUARD = "database.state", "database.history", "database.own", "database.guard"
+STATE, HISTORY, OWN, WATCHDOG = "database.state", "database.history", "database.own", "database.guard"
 ACCOUNTS, HEALTH_USER = "database.accounts", "database.health user"
 QUERY, SIZE = "database.query", "database.size"
 IN_STEP = ("Synced", "Donor/Desynced")
@@ -101,7 +101,7 @@ NOTHING_OWN = Fact(OWN, "names", Test.EQ, ())
 LOSES_NOTHING = Either((NOTHING_OWN, Fact(HISTORY, "recorded")))
 """A state transfer to this member destroys no data that exist only there."""
 TAKES_QUERIES = All((Answers(QUERY), Fact(QUERY, "free_connections", Test.GE, 1),
-                     Fact(QUERY, "reject_queries", wanted="NONE")))
+                     Fact(QUERY, "reject_queries", desired="NONE")))
 """The health endpoint keeps one connection and reads only status variables, so it notices none of this."""
 # A causal read waits until the member has applied all writes, so it hangs if the member is stuck. This
 # session is not counted, and root gets a connection even if the others have used up max_connections.
@@ -229,7 +229,7 @@ def probes(cluster: Cluster) -> tuple[Probe, ...]:
         Probe(HEALTH_USER, {node.name: Run(("getent", "passwd", HEALTH_ACCOUNT), check=False)
                             for node in nodes}, parse_user),
         Probe(QUERY, {node.name: _QUERY for node in nodes}, parse_capacity, costly=True),
-        active(GUARD, GUARD_UNIT, (node.name for node in nodes)),
+        active(WATCHDOG, WATCHDOG_UNIT, (node.name for node in nodes)),
     )
 
 
@@ -255,7 +255,7 @@ def invariants(members: tuple[str, ...]) -> tuple[Invariant, ...]:
         Invariant("every database member serves clients", OnEvery(members, SERVING), remedy),
         Invariant("every database member takes a new connection and a query", OnEvery(members, TAKES_QUERIES),
                   "on that node, see SHOW PROCESSLIST, wsrep_reject_queries and the free disk space"),
-        Invariant("the recovery daemon runs beside every database member", OnEvery(members, Fact(GUARD)),
+        Invariant("the recovery daemon runs beside every database member", OnEvery(members, Fact(WATCHDOG)),
                   "see journalctl -u fournines-galera-guard on that node; then: fournines apply"),
         Invariant("the account for state transfers works on every database member",
                   OnEvery(members, Fact(ACCOUNTS, "sst", Test.EQ, "ok")),

@@ -18,7 +18,7 @@ ALLOW_BOOTSTRAP = "database: allow the first bootstrap"
 ACCOUNTS = "database: make the accounts and their databases"
 START_MARIADB = start_of("database", artifacts.MARIADB_UNIT)
 START_HEALTH = start_of("database", artifacts.HEALTH_UNIT)
-START_GUARD = start_of("database", artifacts.GUARD_UNIT)
+START_WATCHDOG = start_of("database", artifacts.WATCHDOG_UNIT)
 _OUT_OF_THE_WAY = ("dump and drop them there, or move the data directory away and create an empty one "
                    "(mariadb-install-db --user=mysql); a dump can be loaded into the cluster later")
 
@@ -36,15 +36,15 @@ def services(members: tuple[str, ...], layout: Layout | None = None) -> tuple[Se
                 (artifacts.server_file(layout), artifacts.sst_file(layout), artifacts.DROP_IN),
                 ready=Gate(health.SERVING, JOIN_WITHIN_S, health.state_transfer(members)),
                 others_ok=OnOthers(members, health.SERVING),
-                needs=(START_GUARD, ALLOW_BOOTSTRAP),
+                needs=(START_WATCHDOG, ALLOW_BOOTSTRAP),
                 # Without an existing cluster, only the first member may have databases.
                 may_start=All((Either((health.LOSES_NOTHING, OnEvery(members, health.NO_DATA))),
                                foreign_data.may_join(members))),
                 refusal=f"this member has databases in {artifacts.DATADIR} and was never in this cluster, so "
                         f"a state transfer would replace them: {_OUT_OF_THE_WAY}"),
-        Service(artifacts.GUARD_UNIT, members,
-                (scripts[1], artifacts.SETTINGS_FILE, f"/etc/systemd/system/{artifacts.GUARD_UNIT}"),
-                ready=Gate(Fact(health.GUARD), 30.0), needs=(START_HEALTH,)),
+        Service(artifacts.WATCHDOG_UNIT, members,
+                (scripts[1], artifacts.SETTINGS_FILE, f"/etc/systemd/system/{artifacts.WATCHDOG_UNIT}"),
+                ready=Gate(Fact(health.WATCHDOG), 30.0), needs=(START_HEALTH,)),
     )
 
 
@@ -79,24 +79,24 @@ def accounts(site: Site) -> tuple[Account, ...]:
                  for each in site.exchange.sql_accounts for login in site.logins(each.user, each.secret))
 
 
-def _digest(wanted: tuple[Account, ...], user: str) -> str:
+def _digest(desired: tuple[Account, ...], user: str) -> str:
     """Of one user, which may own several databases."""
-    return digest((each.host, native_hash(each.password), each.database) for each in wanted
+    return digest((each.host, native_hash(each.password), each.database) for each in desired
                   if each.user == user)
 
 
 def accounts_step(site: Site) -> Step:
     """Create the accounts. Passwords go to standard input, and existing accounts are compared by digest."""
-    first, wanted = site.controllers[0], accounts(site)
+    first, desired = site.controllers[0], accounts(site)
     content = json.dumps({"accounts": [{"user": each.user, "host": each.host, "password": each.password,
-                                        "database": each.database} for each in wanted]})
-    as_wanted = All(tuple(Fact(health.ACCOUNTS, f"digests.{user}", Test.EQ, _digest(wanted, user))
-                          for user in dict.fromkeys(each.user for each in wanted)))
+                                        "database": each.database} for each in desired]})
+    as_desired = All(tuple(Fact(health.ACCOUNTS, f"digests.{user}", Test.EQ, _digest(desired, user))
+                           for user in dict.fromkeys(each.user for each in desired)))
     return Step(ACCOUNTS, On.FIRST,
                 {first: (Run((*NODE_PYTHON, artifacts.ACCOUNTS_SCRIPT, "apply"), stdin=content,
                              timeout_s=60),)},
                 why="every service gets its own database and an account that owns nothing else",
-                unless=as_wanted, only_if=OnAny((first,), health.SERVING),
+                unless=as_desired, only_if=OnAny((first,), health.SERVING),
                 refusal=f"accounts are created on {first}, which is not serving: bring it back, then apply "
                         "again",
-                until=Gate(as_wanted, 30.0), needs=(START_MARIADB,))
+                until=Gate(as_desired, 30.0), needs=(START_MARIADB,))

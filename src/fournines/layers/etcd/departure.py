@@ -49,5 +49,5 @@ def _remove(site: Site, members: Split, node: Node) -> Step:
         return (Run(("sh", "-c", _REMOVE, "sh", str(node.replication), *etcdctl), timeout_s=120.0),)
 
     return members.step(f"etcd: remove the member {node.name}", "the others count it towards their majority",
-                        requests, done=Not(Fact(ADDRESSES, test=Test.HAS, wanted=str(node.replication))),
+                        requests, done=Not(Fact(ADDRESSES, test=Test.HAS, desired=str(node.replication))),
                         healthy=health.HEALTHY)

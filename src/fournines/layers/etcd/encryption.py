@@ -48,7 +48,7 @@ def steps(site: Site) -> tuple[Step, ...]:
     found: list[Step] = []
     for node in nodes:
         url = artifacts.peer_url(node, "https")
-        moved = Fact(_PEER_URLS, test=Test.HAS, wanted=url)
+        moved = Fact(_PEER_URLS, test=Test.HAS, desired=url)
         found.append(Step(
             f"etcd: move the peer URL of {node.name} to TLS", On.FIRST,
             {node.name: (Run(("sh", "-c", _UPDATE, "sh", url, *artifacts.etcdctl(site.cluster, node))),)},

@@ -14,7 +14,7 @@ from fournines.layers.etcd.artifacts import UNIT, etcdctl
 from fournines.layers.layer import Site
 
 STATUS, READ = "etcd.status", "etcd.read"
-HEALTHY = All((Fact(STATUS, "has_leader"), Fact(STATUS, "errors", wanted=())))
+HEALTHY = All((Fact(STATUS, "has_leader"), Fact(STATUS, "errors", desired=())))
 _LEADS = Fact(STATUS, "is_leader")
 
 

@@ -39,7 +39,7 @@ def contribute(site: Site) -> Contribution:
     nodes = tuple(node.name for node in site.cluster.nodes)
     kernel, owner = artifacts.kernel(site.timers), site.secret(artifacts.OWNER_SECRET)
     secure, forwarding = trust.contribution(site), logs.contribution(site)
-    links = interfaces.wanted(site.cluster)
+    links = interfaces.desired(site.cluster)
     layout = site.distribution.layout
     return Contribution(
         before_packages=dict.fromkeys(nodes, apt.files(spec, site.distribution)),

@@ -35,6 +35,6 @@ def probe(nodes: tuple[str, ...]) -> Probe:
 def invariant(nodes: tuple[str, ...]) -> Invariant:
     """A warning, because the cluster works until one is full."""
     return Invariant(f"every local file system is less than {FULL_PERCENT}% full",
-                     OnEvery(nodes, Fact(PROBE, wanted=())),
+                     OnEvery(nodes, Fact(PROBE, desired=())),
                      "see df -h and df -i on that node, then delete files or enlarge the file system",
                      Severity.WARNING)

@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.preconditions import precondition
-from fournines.blueprint.predicate import Fact, Judgement, Not, OnEvery, Surely, Test
+from fournines.blueprint.predicate import Evaluation, Fact, Not, OnEvery, Surely, Test, evaluate
 from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
 from fournines.blueprint.steps import Step
@@ -61,12 +61,12 @@ class _Unexpired:
     name: str
     remedy: str
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
-        found = Fact(_probe(self.name), test=Test.GE, wanted=0).judge(snapshot, node)
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
+        found = evaluate(Fact(_probe(self.name), test=Test.GE, desired=0), snapshot, node)
         if found.truth is None:
             return replace(found, consulted=((node, _probe(self.name), "unknown"),))
         what = str(self) if found.truth else f"the {self.name} certificate has expired: {self.remedy}"
-        return Judgement(found.truth, f"{node}: {what}", ((node, _probe(self.name), what),))
+        return Evaluation(found.truth, f"{node}: {what}", ((node, _probe(self.name), what),))
 
     def __str__(self) -> str:
         return f"the {self.name} certificate has not expired"
@@ -82,7 +82,7 @@ def expired(cluster: Cluster, snapshot: Snapshot) -> set[str]:
     """The names of the generated certificates that have expired on a controller."""
     return {name for name, _, _ in _certificates(cluster) for node in cluster.controllers
             if name not in cluster.tls.own
-            and _unexpired(cluster, name).judge(snapshot, node.name).truth is False}
+            and evaluate(_unexpired(cluster, name), snapshot, node.name).truth is False}
 
 
 def checks(cluster: Cluster) -> Iterator[Step]:
@@ -101,5 +101,5 @@ def invariants(cluster: Cluster) -> Iterator[Invariant]:
         valid, names = _unexpired(cluster, name), tuple(node.name for node in nodes)
         yield Invariant(str(valid), OnEvery(names, valid), valid.remedy)
         yield Invariant(f"the {name} certificate is valid for {WARNING_DAYS} more days",
-                        OnEvery(names, Fact(_probe(name), test=Test.GE, wanted=WARNING_DAYS)), valid.remedy,
+                        OnEvery(names, Fact(_probe(name), test=Test.GE, desired=WARNING_DAYS)), valid.remedy,
                         Severity.WARNING)

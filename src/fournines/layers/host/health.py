@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 
 from fournines.blueprint.contribution import Invariant
-from fournines.blueprint.predicate import All, Fact, Judgement, OnEvery, Test
+from fournines.blueprint.predicate import All, Evaluation, Fact, OnEvery, Test
 from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
 from fournines.cluster.topology import Cluster, Node
@@ -73,7 +73,7 @@ class OneTime:
 
     nodes: tuple[str, ...]
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         seen = {each: snapshot.value(each, CLOCK) for each in self.nodes}
         clocks = {each: clock for each, clock in seen.items() if isinstance(clock, Clock)}
         own = [each for each, clock in clocks.items() if clock.own]
@@ -82,27 +82,27 @@ class OneTime:
         consulted = tuple((each, CLOCK, str(clock)) for each, clock in seen.items())
         if len(own) > 1 or (own and outside):
             others = f"; with an external source: {', '.join(outside)}" if outside else ""
-            return Judgement(False, f"no time source, using the local clock: {', '.join(own)}{others}",
-                             consulted)
+            return Evaluation(False, f"no time source, using the local clock: {', '.join(own)}{others}",
+                              consulted)
         if unknown:
-            return Judgement(None, "; ".join(unknown), consulted)
-        return Judgement(True, f"all follow {own[0] if own else 'external sources'}", consulted)
+            return Evaluation(None, "; ".join(unknown), consulted)
+        return Evaluation(True, f"all follow {own[0] if own else 'external sources'}", consulted)
 
     def __str__(self) -> str:
         return f"{', '.join(self.nodes)} have a common time source"
 
 
-def kernel_as(wanted: Mapping[str, int]) -> All:
+def kernel_as(desired: Mapping[str, int]) -> All:
     """The running kernel has these settings."""
-    return All(tuple(Fact(KERNEL, as_key(name), Test.EQ, str(value)) for name, value in wanted.items()))
+    return All(tuple(Fact(KERNEL, as_key(name), Test.EQ, str(value)) for name, value in desired.items()))
 
 
-def probes(cluster: Cluster, wanted: Mapping[str, int]) -> tuple[Probe, ...]:
+def probes(cluster: Cluster, desired: Mapping[str, int]) -> tuple[Probe, ...]:
     """The probes for every node."""
     nodes = [node.name for node in cluster.nodes]
     return (
         Probe(NAME, dict.fromkeys(nodes, Run(("uname", "-n"))), parse_text),
-        Probe(KERNEL, dict.fromkeys(nodes, Run(("sysctl", *wanted), check=False)), parse_kernel),
+        Probe(KERNEL, dict.fromkeys(nodes, Run(("sysctl", *desired), check=False)), parse_kernel),
         Probe(TIMEKEEPER, dict.fromkeys(nodes, Run(("chronyc", "-c", "activity"), timeout_s=5)), parse_text),
         Probe(CLOCK, dict.fromkeys(nodes, Run(("chronyc", "-cn", "tracking"), timeout_s=5)), parse_clock),
     )
@@ -115,7 +115,7 @@ def _is_named(cluster: Cluster, node: Node) -> Fact:
     return Fact(NAME, "", Test.EQ, node.name)
 
 
-def invariants(cluster: Cluster, wanted: Mapping[str, int]) -> tuple[Invariant, ...]:
+def invariants(cluster: Cluster, desired: Mapping[str, int]) -> tuple[Invariant, ...]:
     """What ``verify`` checks."""
     nodes = tuple(node.name for node in cluster.nodes)
     return (
@@ -123,7 +123,7 @@ def invariants(cluster: Cluster, wanted: Mapping[str, int]) -> tuple[Invariant, 
                   All(tuple(OnEvery((node.name,), _is_named(cluster, node)) for node in cluster.nodes)),
                   "hostnamectl set-hostname NAME on the node, or correct the cluster file"),
         Invariant("every node's kernel has the settings that the timers need",
-                  OnEvery(nodes, kernel_as(wanted)),
+                  OnEvery(nodes, kernel_as(desired)),
                   "check whether a later file in /etc/sysctl.d overrides them, then apply again"),
         Invariant(f"every clock is within {OFFSET_LIMIT_S:g} s of its sources",
                   OnEvery(nodes, Fact(CLOCK, "offset_s", Test.LE, OFFSET_LIMIT_S)),

@@ -9,7 +9,7 @@ from typing import Any
 
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.preconditions import precondition
-from fournines.blueprint.predicate import Judgement, OnEvery
+from fournines.blueprint.predicate import Evaluation, OnEvery
 from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
 from fournines.blueprint.steps import Step
@@ -76,16 +76,16 @@ def parse(reply: JsonValue) -> Seen:
 class Connected:
     """The node has its links and routes."""
 
-    wanted: Mapping[str, tuple[Link | Route, ...]]
+    desired: Mapping[str, tuple[Link | Route, ...]]
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         seen = snapshot.value(node, PROBE)
         if not isinstance(seen, Seen):
-            return Judgement(None, f"{node}: {PROBE}: {seen}", ((node, PROBE, str(seen)),))
-        problems = [f"{problem} (network {each.network})" for each in self.wanted[node]
+            return Evaluation(None, f"{node}: {PROBE}: {seen}", ((node, PROBE, str(seen)),))
+        problems = [f"{problem} (network {each.network})" for each in self.desired[node]
                     if (problem := _link(each, seen) if isinstance(each, Link) else _route(each, seen))]
         because = "; ".join(problems) or "interfaces and routes are in place"
-        return Judgement(not problems, f"{node}: {because}", ((node, PROBE, because),))
+        return Evaluation(not problems, f"{node}: {because}", ((node, PROBE, because),))
 
     def __str__(self) -> str:
         return "interfaces and routes match the cluster file"
@@ -111,7 +111,7 @@ def _route(route: Route, seen: Seen) -> str:
     return "" if source == route.source else f"the route to {route.peer} is from {source}, not {route.source}"
 
 
-def wanted(cluster: Cluster) -> dict[str, tuple[Link | Route, ...]]:
+def desired(cluster: Cluster) -> dict[str, tuple[Link | Route, ...]]:
     """What to check, for the nodes that have anything."""
     peers = {name: {network.subnet_of(node.addresses[name]): node.addresses[name]
                     for node in reversed(cluster.nodes) if name in node.addresses}

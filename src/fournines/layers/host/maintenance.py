@@ -35,25 +35,25 @@ def _marking(name: str, node: str, state: str, why: str, unless: Fact) -> Work:
 def begin_drain(site: Site, node: str) -> Work:
     """From here on the node's health checks turn new work away."""
     return _marking("mark the node", node, drained.PARTLY, "its health checks then turn new work away",
-                    Fact(drained.PROBE, test=Test.NE, wanted=drained.NO))
+                    Fact(drained.PROBE, test=Test.NE, desired=drained.NO))
 
 
 def end_drain(site: Site, node: str) -> Work:
     """Only now does ``status`` call the node drained."""
     return _marking("record that the drain is complete", node, drained.FULLY, "status shows it",
-                    Fact(drained.PROBE, wanted=drained.FULLY))
+                    Fact(drained.PROBE, desired=drained.FULLY))
 
 
 def begin_resume(site: Site, node: str) -> Work:
     """A node that an interrupted resume leaves behind must not look safe to stop."""
     return _marking("record that the drain is being undone", node, drained.PARTLY, "status shows it",
-                    Fact(drained.PROBE, test=Test.NE, wanted=drained.FULLY))
+                    Fact(drained.PROBE, test=Test.NE, desired=drained.FULLY))
 
 
 def end_resume(site: Site, node: str) -> Work:
     """From here on the node's health checks accept work."""
     return _marking("remove the mark", node, drained.NO, "its health checks then accept work",
-                    Fact(drained.PROBE, wanted=drained.NO))
+                    Fact(drained.PROBE, desired=drained.NO))
 
 
 def boot_ids(nodes: Iterable[str]) -> Probe:
@@ -72,13 +72,13 @@ def _parse_boot_id(reply: JsonValue) -> str:
 def reboot(node: str, boot_id: str) -> Work:
     """Reboot the node if it still has this boot id."""
     return Work((Step("host: reboot", On.EACH, {node: (REBOOT,)}, "the node is drained",
-                      unless=Fact(BOOT_ID, test=Test.NE, wanted=boot_id),
-                      only_if=Fact(drained.PROBE, wanted=drained.FULLY),
+                      unless=Fact(BOOT_ID, test=Test.NE, desired=boot_id),
+                      only_if=Fact(drained.PROBE, desired=drained.FULLY),
                       refusal=f"fournines node drain {node}"),), (boot_ids((node,)),))
 
 
 def booted(node: str, boot_id: str, within_s: float) -> Work:
     """Wait until the node answers with another boot id."""
-    is_back = Surely(Fact(BOOT_ID, test=Test.NE, wanted=boot_id))
+    is_back = Surely(Fact(BOOT_ID, test=Test.NE, desired=boot_id))
     return Work((wait_for("host: wait for the boot", node, is_back, within_s,
                           why="a new boot id shows that it has restarted"),), (boot_ids((node,)),))

@@ -27,7 +27,7 @@ if command -v needrestart >/dev/null; then
     perl -e 'do "/etc/needrestart/needrestart.conf"; exit($nrconf{restart} ne "l")' || echo needrestart
 fi
 """
-_NONE = Fact(PROBE, wanted=())
+_NONE = Fact(PROBE, desired=())
 
 
 def parse_enabled(reply: JsonValue) -> tuple[str, ...]:

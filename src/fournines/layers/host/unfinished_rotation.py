@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from fournines.blueprint.contribution import Invariant
-from fournines.blueprint.predicate import Judgement
+from fournines.blueprint.predicate import Evaluation
 from fournines.blueprint.snapshot import Snapshot
 from fournines.cluster.needs import TLS_AUTHORITY
 from fournines.cluster.tls import replacement
@@ -20,8 +20,8 @@ class _Unfinished:
     stage: str
     old: str
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
-        return Judgement(False, f"it is at the stage {self.stage}, so the old {self.old} may still work")
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
+        return Evaluation(False, f"it is at the stage {self.stage}, so the old {self.old} may still work")
 
     def __str__(self) -> str:
         return "the rotation has ended"

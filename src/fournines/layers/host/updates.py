@@ -7,7 +7,7 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
-from fournines.blueprint.predicate import Judgement
+from fournines.blueprint.predicate import Evaluation
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Request, Run, RunInUnit, WriteFile
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
 from fournines.distros import debian
@@ -103,12 +103,12 @@ def install(packages: Sequence[Update]) -> Request:
 class UpToDate:
     """The node has no update left. If it has, the reason lists them."""
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         found = snapshot.value(node, PROBE)
         if not isinstance(found, Updates):
-            return Judgement(None, f"{node}: updates: {found}", ((node, PROBE, str(found)),))
+            return Evaluation(None, f"{node}: updates: {found}", ((node, PROBE, str(found)),))
         left = ", ".join(map(str, found.packages))
-        return Judgement(not left, f"{node}: {left or 'no updates'}", ((node, PROBE, left),))
+        return Evaluation(not left, f"{node}: {left or 'no updates'}", ((node, PROBE, left),))
 
     def __str__(self) -> str:
         return "no update is left"

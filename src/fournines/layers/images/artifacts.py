@@ -21,8 +21,8 @@ GLUSTERD_UNIT, MOUNT_UNIT = "glusterd.service", "fournines-images.service"
 GLUSTERD_DROP_IN = f"/etc/systemd/system/{GLUSTERD_UNIT}.d/fournines.conf"
 SCRIPT = "/usr/lib/fournines/images_volume.py"
 SETTINGS_FILE = "/etc/fournines/images.json"
-GUARD_UNIT, GUARD = "fournines-copy-guard.service", "/usr/lib/fournines/copy_guard.py"
-GUARD_FILES = (f"/etc/systemd/system/{GUARD_UNIT}", GUARD)
+WATCHDOG_UNIT, WATCHDOG = "fournines-copy-guard.service", "/usr/lib/fournines/copy_guard.py"
+WATCHDOG_FILES = (f"/etc/systemd/system/{WATCHDOG_UNIT}", WATCHDOG)
 PORTS = (49152, 49251)   # of the bricks; lower ones may be taken as ephemeral ports
 
 
@@ -50,7 +50,8 @@ def files(site: Site, spec: ImagesSpec, node: Node) -> tuple[NodeFile, ...]:
         NodeFile(f"/etc/systemd/system/{MOUNT_UNIT}", systemd.emit(mount_unit(site, node)).encode()),
         NodeFile(SETTINGS_FILE, (json.dumps(settings, indent=1) + "\n").encode()),
         script("images", SCRIPT),
-        *((NodeFile(GUARD_FILES[0], systemd.emit(guard_unit(site)).encode()), script("images", GUARD))
+        *((NodeFile(WATCHDOG_FILES[0], systemd.emit(watchdog_unit(site)).encode()),
+           script("images", WATCHDOG))
           if node in copies(site.cluster) else ()))
 
 
@@ -103,12 +104,12 @@ def glusterd_drop_in(site: Site, spec: ImagesSpec) -> systemd.Document:
         "Service": {"Restart": "on-failure", "RestartSec": site.timers.seconds("systemd.restart_delay")}})
 
 
-def guard_unit(site: Site) -> systemd.Document:
+def watchdog_unit(site: Site) -> systemd.Document:
     """The brick watchdog's unit."""
     return systemd.document({
         "Unit": {"Description": "Restarts glusterd when the process of this node's copy of the images died",
                  "After": GLUSTERD_UNIT, "StartLimitIntervalSec": 0},
-        "Service": {"ExecStart": systemd.command((GUARD, VOLUME)), "Restart": "always",
+        "Service": {"ExecStart": systemd.command((WATCHDOG, VOLUME)), "Restart": "always",
                     "RestartSec": site.timers.seconds("systemd.restart_delay")},
         "Install": {"WantedBy": "multi-user.target"}})
 

@@ -43,7 +43,7 @@ def forget(site: Site, departure: Departure) -> Work:
         f"images: remove the brick of {name_list(members.names)}",
         "glusterd accepts neither a new identity for a peer nor an empty directory for a brick",
         lambda _: run_once("images", BRICKS_SCRIPT, artifacts.VOLUME, "keep", *kept, timeout_s=600.0),
-        done=OnEvery(members.staying, Fact(FORMER, wanted=())), healthy=Answers(health.DAEMON))
+        done=OnEvery(members.staying, Fact(FORMER, desired=())), healthy=Answers(health.DAEMON))
     serves = All((Answers(health.DAEMON), Fact(BRICK_RUNS), health.usable(len(former))))
     return Work(
         (step,),

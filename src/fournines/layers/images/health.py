@@ -16,9 +16,9 @@ from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
 from fournines.blueprint.steps import Meter, Remaining
 from fournines.blueprint.unit_active import active
 from fournines.layers.images import artifacts, glusterd_rpc
-from fournines.layers.images.artifacts import GUARD_UNIT, MOUNT, SCRIPT
+from fournines.layers.images.artifacts import MOUNT, SCRIPT, WATCHDOG_UNIT
 
-VOLUME, DAEMON, GUARD = "images.volume", "images.daemon", "images.guard"
+VOLUME, DAEMON, WATCHDOG = "images.volume", "images.daemon", "images.guard"
 LOCAL_FILES, BRICK_FILES = "images.local files", "images.brick files"
 BRICKS = "images.bricks"
 _DEFINITION = f"/var/lib/glusterd/vols/{artifacts.VOLUME}/info"
@@ -71,10 +71,10 @@ def parse_daemon(reply: JsonValue) -> bool:
     return True
 
 
-def options_as(wanted: Mapping[str, str]) -> All:
+def options_as(desired: Mapping[str, str]) -> All:
     """The volume has these options."""
     return All(tuple(Fact(VOLUME, f"options.{as_key(name)}", Test.EQ, value)
-                     for name, value in wanted.items()))
+                     for name, value in desired.items()))
 
 
 def all_copies(count: int) -> All:
@@ -95,7 +95,7 @@ def probes(nodes: tuple[str, ...], keepers: tuple[str, ...]) -> tuple[Probe, ...
         _volume_probe(nodes),
         Probe(DAEMON, dict.fromkeys(nodes, glusterd_rpc.asked()), parse_daemon),
         Probe(BRICKS, dict.fromkeys(keepers, ReadFile(_DEFINITION)), parse_bricks),
-        active(GUARD, GUARD_UNIT, keepers),
+        active(WATCHDOG, WATCHDOG_UNIT, keepers),
         first_entry(LOCAL_FILES, nodes, MOUNT, unless_mounted="fuse.glusterfs", matching=("-type", "f")),
     )
 
@@ -126,8 +126,8 @@ def invariants(nodes: tuple[str, ...], keepers: tuple[str, ...]) -> tuple[Invari
         Invariant("no image needs healing", OnEvery(nodes, Fact(VOLUME, "pending", Test.EQ, 0)),
                   "self-heal runs by itself; see `gluster volume heal images info`",
                   meter=_healing(keepers)),
-        Invariant("the brick watchdog runs beside every brick", OnEvery(keepers, Fact(GUARD)),
-                  f"see journalctl -u {GUARD_UNIT} on that node; then: fournines apply"),
+        Invariant("the brick watchdog runs beside every brick", OnEvery(keepers, Fact(WATCHDOG)),
+                  f"see journalctl -u {WATCHDOG_UNIT} on that node; then: fournines apply"),
     )
 
 

@@ -40,8 +40,8 @@ def services(site: Site) -> tuple[Service, ...]:
                 may_start=no_entry(health.LOCAL_FILES),
                 refusal=f"the mount would hide the images in {artifacts.MOUNT}: stop Glance, move them to "
                         "another directory, apply again, and copy them back onto the mounted volume"),
-        Service(artifacts.GUARD_UNIT, members, artifacts.GUARD_FILES,
-                ready=Gate(Fact(health.GUARD), timeout_s=10.0), needs=(START,)),
+        Service(artifacts.WATCHDOG_UNIT, members, artifacts.WATCHDOG_FILES,
+                ready=Gate(Fact(health.WATCHDOG), timeout_s=10.0), needs=(START,)),
     )
 
 
@@ -54,7 +54,7 @@ def steps(site: Site, spec: ImagesSpec) -> tuple[Step, ...]:
     options = artifacts.volume_options(site)
     known = Fact(health.VOLUME, "peers", Test.GE, len(members) - 1)
     created, started = Fact(health.VOLUME, "created"), Fact(health.VOLUME, "started")
-    as_wanted = health.options_as(options)
+    as_desired = health.options_as(options)
 
     def step(name: str, why: str, done: Predicate, requests: tuple[Request, ...], needs: str) -> Step:
         return Step(name, On.FIRST, {first: requests}, why, unless=done, until=Gate(done, 60.0),
@@ -81,7 +81,7 @@ def steps(site: Site, spec: ImagesSpec) -> tuple[Step, ...]:
                   until=Gate(OnEvery(names, created), 60.0), needs=(REACH,))
     words = [word for option in options.items() for word in option]
     return (introduce, reach, create,
-            step(SET, "they set its timeouts and quorum, and which nodes may mount it", as_wanted,
+            step(SET, "they set its timeouts and quorum, and which nodes may mount it", as_desired,
                  (gluster("volume", "set", artifacts.VOLUME, *words),), CREATE),
             step(START, "a volume can be mounted only after it is started", started,
                  (gluster("volume", "start", artifacts.VOLUME),), SET),
@@ -90,13 +90,13 @@ def steps(site: Site, spec: ImagesSpec) -> tuple[Step, ...]:
 
 def _add_bricks(members: tuple[Node, ...], first: str, bricks: list[str]) -> Step:
     """Self-heal fills a new brick while the volume is in use."""
-    has = {node.name: Fact(health.BRICKS, test=Test.HAS, wanted=str(node.replication)) for node in members}
+    has = {node.name: Fact(health.BRICKS, test=Test.HAS, desired=str(node.replication)) for node in members}
     complete = All(tuple(has.values()))
     empty = (Either((present, OnEvery((name,), no_entry(health.BRICK_FILES))))
              for name, present in has.items())
     return Step(ADD, On.FIRST, {first: run_once("images", BRICKS_SCRIPT, artifacts.VOLUME, "add", *bricks,
                                                 timeout_s=600.0)},
                 "a node that joins gets a full replica of the images",
-                unless=Either((Fact(health.BRICKS, wanted=()), complete)), only_if=All(tuple(empty)),
+                unless=Either((Fact(health.BRICKS, desired=()), complete)), only_if=All(tuple(empty)),
                 refusal="a former brick would bring deleted images back: move that directory away, then run "
                         "the command again", until=Gate(complete, 60.0), needs=(START,))

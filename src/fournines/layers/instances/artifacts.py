@@ -10,7 +10,7 @@ from fournines.blueprint.files import NodeDirectory, NodeFile
 from fournines.cluster.topology import Node
 from fournines.layers import backends, oslo, resource_agents
 from fournines.layers.layer import Site
-from fournines.layers.remote_nodes import GUARD_AGENT, REACH_AGENT
+from fournines.layers.remote_nodes import CONDITION_AGENT, REACH_AGENT
 from fournines.layers.shipped_library import library, script
 
 UNIT = "pacemaker_remote.service"
@@ -19,7 +19,7 @@ KEY_SECRET = "instances.authkey"  # noqa: S105 - its name in the secret store
 DIRECTORIES = (NodeDirectory("/etc/pacemaker", 0o750, "root", "haclient"),)
 AGENT = "instance-recovery"
 BANS, RECORDS = "/usr/lib/fournines/remote_bans.py", "/usr/lib/fournines/recovery_records.py"
-GUARD = f"/usr/sbin/{GUARD_AGENT}"   # Pacemaker looks for fence agents only there
+CONDITION = f"/usr/sbin/{CONDITION_AGENT}"   # Pacemaker looks for fence agents only there
 # A fenced compute that boots quickly must be banned before Pacemaker connects, or it would not be evacuated.
 _AFTER_BOOT = "test -e /run/fournines-remote.booted || { sleep 15; touch /run/fournines-remote.booted; }"
 _SETTINGS = "/etc/fournines/instance-recovery.json"
@@ -55,5 +55,5 @@ def on_controller(site: Site) -> tuple[NodeFile, ...]:
     content = f"{json.dumps(settings, indent=1)}\n".encode()
     return (_key(site), NodeFile(_SETTINGS, content, 0o600, secret=True),
             script("instances", BANS), script("instances", RECORDS),
-            replace(script("instances", f"{GUARD_AGENT}.py"), path=GUARD),
+            replace(script("instances", f"{CONDITION_AGENT}.py"), path=CONDITION),
             *library("openstack_rest", "node_attributes"), *resource_agents.shipped([AGENT, REACH_AGENT]))

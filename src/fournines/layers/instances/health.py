@@ -11,7 +11,7 @@ from typing import Any, TypeVar
 
 from fournines.blueprint.contribution import Invariant, Members
 from fournines.blueprint.drained import UnlessDrained
-from fournines.blueprint.predicate import All, Fact, Judgement, OnEvery
+from fournines.blueprint.predicate import All, Evaluation, Fact, OnEvery
 from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.resources import Runs
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
@@ -149,16 +149,16 @@ class Watched:
 
     controllers: tuple[str, ...]
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         remotes, silent = _table(snapshot, self.controllers, STATES)
         records, _ = _table(snapshot, self.controllers, RECORDED)
         if remotes is None:
-            return Judgement(None, f"{node}: {silent}", ((node, STATES, "no answer"),))
+            return Evaluation(None, f"{node}: {silent}", ((node, STATES, "no answer"),))
         remote = remotes.get(node)
         holds = remote is not None and remote.watched and not remote.ban
         because = ("Pacemaker watches it" if holds else "is not a remote node of Pacemaker" if remote is None
                    else _unwatched(node, remote, (records or {}).get(node)))
-        return Judgement(holds, f"{node}: {because}", ((node, STATES, because),))
+        return Evaluation(holds, f"{node}: {because}", ((node, STATES, because),))
 
     def __str__(self) -> str:
         return "Pacemaker watches it"
@@ -172,18 +172,18 @@ class NoRecoveryDue:
     controllers: tuple[str, ...]
     compute: str
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         remotes, silent = _table(snapshot, self.controllers, STATES)
         records, _ = _table(snapshot, self.controllers, RECORDED)
         name = self.compute
         if remotes is None:
-            return Judgement(None, f"{name}: {silent}", ((name, STATES, "no answer"),))
+            return Evaluation(None, f"{name}: {silent}", ((name, STATES, "no answer"),))
         remote, record = remotes.get(name), (records or {}).get(name)
         if remote is None or (remote.state != "unclean" and remote.ban != "fenced"):
-            return Judgement(True, f"{name}: is neither lost nor fenced", ((name, STATES, "not fenced"),))
+            return Evaluation(True, f"{name}: is neither lost nor fenced", ((name, STATES, "not fenced"),))
         ended = remote.state != "unclean" and record is not None and _recovery(remote, record) in ENDED
         because = _unwatched(name, remote, record)
-        return Judgement(ended, f"{name}: {because}", ((name, STATES, because),))
+        return Evaluation(ended, f"{name}: {because}", ((name, STATES, because),))
 
     def __str__(self) -> str:
         return f"no recovery of {self.compute} is due"
@@ -196,15 +196,15 @@ class Registered:
     controllers: tuple[str, ...]
     computes: tuple[str, ...]
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         records, silent = _table(snapshot, self.controllers, RECORDED)
         if records is None:
-            return Judgement(None, silent, ((self.controllers[0], RECORDED, "no answer"),))
+            return Evaluation(None, silent, ((self.controllers[0], RECORDED, "no answer"),))
         wrong = [f"{name} is {'left over' if each.registered else 'missing'}"
                  for name, each in records.items()
                  if each.registered != (name in self.computes) and (each.registered or each.in_nova)]
         because = f"Masakari's segment: {', '.join(wrong) or 'up to date'}"
-        return Judgement(not wrong, because, ((self.controllers[0], RECORDED, because),))
+        return Evaluation(not wrong, because, ((self.controllers[0], RECORDED, because),))
 
     def __str__(self) -> str:
         return "Masakari's segment has the computes"

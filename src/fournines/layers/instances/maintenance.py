@@ -16,8 +16,8 @@ _SEEN_S, _ENABLED_S = 120.0, 420.0
 _PROBE_OF = {BANS: STATES, RECORDS: RECORDED}
 
 
-def _has(site: Site, node: str, probe: str, field: str, wanted: object, test: Test = Test.EQ) -> Predicate:
-    return OnAny((node,), OfCompute(site.controllers, probe, field, wanted, test))
+def _has(site: Site, node: str, probe: str, field: str, desired: object, test: Test = Test.EQ) -> Predicate:
+    return OnAny((node,), OfCompute(site.controllers, probe, field, desired, test))
 
 
 def _step(site: Site, name: str, why: str, command: tuple[str, ...], *, done: Predicate,
@@ -62,7 +62,7 @@ def reconnect(site: Site, node: str) -> Work:
     )).then(_step(
         site, f"end Masakari's maintenance of {node}", "Masakari refuses notifications of it until then",
         (RECORDS, "end-maintenance", node), done=_has(site, node, RECORDED, "maintenance", False),
-        only_if=Fact(RECORDED, f"{node}.busy", wanted=False),
+        only_if=Fact(RECORDED, f"{node}.busy", desired=False),
         refusal="Masakari changes no host while it recovers one; run the command again afterwards",
     )).then(_step(
         site, f"let Pacemaker connect to {node}", "it is watched again, and nova-compute may start",

@@ -15,12 +15,13 @@ from fournines.blueprint.predicate import (
     Agree,
     All,
     Answers,
+    Evaluation,
     Fact,
-    Judgement,
     OnEvery,
     OnExactly,
     Predicate,
     Test,
+    evaluate,
 )
 from fournines.blueprint.requests import JsonValue, ReadFile, Run, UnixAsk
 from fournines.blueprint.snapshot import Gone, Probe, Snapshot, Unreadable
@@ -64,9 +65,9 @@ def parse_haproxy(reply: JsonValue, listeners: Sequence[Listener]) -> Balancer:
     chosen = {table.partition(",")[0]: _entry(table) for table in tables}
     active = {listener.name: _active(listener, chosen.get(listener.name, ""), up)
               for listener in listeners if listener.spread is Spread.ONE_ACTIVE}
-    wanted = [(listener.name, member) for listener in listeners for member in listener.members]
+    desired = [(listener.name, member) for listener in listeners for member in listener.members]
     return Balancer(
-        down=tuple(f"{listener}/{member}" for listener, member in wanted
+        down=tuple(f"{listener}/{member}" for listener, member in desired
                    if not up.get((listener, member)) or (listener, member) in useless),
         empty=tuple(listener.name for listener in listeners
                     if not any(up.get((listener.name, member)) for member in listener.members)),
@@ -141,34 +142,34 @@ def holders(site: Site, vip: str) -> tuple[str, ...]:
 
 def holds(vip: str) -> Predicate:
     """The node has the VIP on one of its interfaces."""
-    return Fact(VIPS, test=Test.HAS, wanted=vip)
+    return Fact(VIPS, test=Test.HAS, desired=vip)
 
 
 def takes_part(site: Site, node_vips: Sequence[str]) -> Predicate:
     """Keepalived runs on the node and is master or backup for these VIPs."""
-    return All(tuple(Fact(f"{VRRP}.{vip}", test=Test.IN, wanted=("MASTER", "BACKUP")) for vip in node_vips))
+    return All(tuple(Fact(f"{VRRP}.{vip}", test=Test.IN, desired=("MASTER", "BACKUP")) for vip in node_vips))
 
 
 @dataclass(frozen=True, slots=True)
 class RunsWith:
-    """The node's HAProxy runs its desired configuration. ``wanted`` maps node to digest.
+    """The node's HAProxy runs its desired configuration. ``desired`` maps node to digest.
 
     A response alone does not show that, because a failed reload leaves the old process running."""
 
-    wanted: Mapping[str, str]
+    desired: Mapping[str, str]
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
-        inner = Fact(HAPROXY, "configuration", wanted=self.wanted[node]).judge(snapshot, node)
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
+        inner = evaluate(Fact(HAPROXY, "configuration", desired=self.desired[node]), snapshot, node)
         if inner.truth is None:
             return inner
         which = "the desired" if inner.truth else "another"
-        return Judgement(inner.truth, f"{node}: HAProxy runs {which} configuration", inner.consulted)
+        return Evaluation(inner.truth, f"{node}: HAProxy runs {which} configuration", inner.consulted)
 
     def __str__(self) -> str:
         return "HAProxy runs the desired configuration"
 
 
-def runs_with_wanted(site: Site) -> RunsWith:
+def runs_with_desired(site: Site) -> RunsWith:
     """Each HAProxy runs the configuration that is rendered for its node."""
     return RunsWith({node.name: haproxy_config.digest(site, node) for node in site.cluster.controllers})
 
@@ -181,15 +182,15 @@ class RoutedByHolder:
     listener: Listener
     holders: tuple[str, ...]
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         holding = holds(self.listener.vip)
         # Every HAProxy is read, so that ``consulted`` finds their probes without knowing the holder.
-        routes = Fact(HAPROXY, f"active.{self.listener.name}", wanted=node)
-        judged = {each: routes.judge(snapshot, each) for each in self.holders}
-        having = [each for each in self.holders if holding.judge(snapshot, each).truth is True]
+        routes = Fact(HAPROXY, f"active.{self.listener.name}", desired=node)
+        evaluated = {each: evaluate(routes, snapshot, each) for each in self.holders}
+        having = [each for each in self.holders if evaluate(holding, snapshot, each).truth is True]
         if len(having) != 1:
-            return Judgement(None, f"{len(having)} nodes hold the VIP {self.listener.vip}")
-        return judged[having[0]]
+            return Evaluation(None, f"{len(having)} nodes hold the VIP {self.listener.vip}")
+        return evaluated[having[0]]
 
     def __str__(self) -> str:
         return f"the holder of {self.listener.vip} sends {self.listener.name} here"
@@ -207,26 +208,26 @@ class Balanced:
     joining: frozenset[str] = frozenset()
     """Not awaited, because the HAProxies learn their addresses only after the back ends have started."""
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         if node in self.joining:
-            return Judgement(True, f"{node} is joining")
+            return Evaluation(True, f"{node} is joining")
         seen = [self._seen_by(snapshot, each, node) for each in self.balancers]
         consulted = tuple(fact for item in seen for fact in item.consulted)
         for truth in (False, None):
             if because := "; ".join(item.because for item in seen if item.truth is truth):
-                return Judgement(truth, because, consulted)
-        return Judgement(True, f"every HAProxy sends {self.listener} to {node}", consulted)
+                return Evaluation(truth, because, consulted)
+        return Evaluation(True, f"every HAProxy sends {self.listener} to {node}", consulted)
 
-    def _seen_by(self, snapshot: Snapshot, balancer: str, node: str) -> Judgement:
+    def _seen_by(self, snapshot: Snapshot, balancer: str, node: str) -> Evaluation:
         view = snapshot.value(balancer, HAPROXY)
         if not isinstance(view, Balancer):
             unknown = isinstance(view, Gone)
-            return Judgement(None if unknown else True, f"{balancer}: {HAPROXY}: {view}",
-                             ((balancer, HAPROXY, str(view)),))
+            return Evaluation(None if unknown else True, f"{balancer}: {HAPROXY}: {view}",
+                              ((balancer, HAPROXY, str(view)),))
         member = f"{self.listener}/{node}"
         down = member in view.down and self.listener not in view.unknown
-        return Judgement(not down, f"{balancer}: HAProxy has {member} marked down",
-                         ((balancer, f"{HAPROXY}.down", str(view.down)),))
+        return Evaluation(not down, f"{balancer}: HAProxy has {member} marked down",
+                          ((balancer, f"{HAPROXY}.down", str(view.down)),))
 
     def __str__(self) -> str:
         return f"every HAProxy sends {self.listener} to it"
@@ -238,12 +239,13 @@ class SeesAllUp:
 
     members: tuple[str, ...]
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
-        drained = tuple(f"/{each}" for each in self.members if not InService().judge(snapshot, each).truth)
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
+        drained = tuple(f"/{each}"
+                        for each in self.members if not evaluate(InService(), snapshot, each).truth)
         view = snapshot.value(node, HAPROXY)
         expected = tuple(each for each in view.down if each.endswith(drained)) \
             if isinstance(view, Balancer) else ()
-        return Fact(HAPROXY, "down", wanted=expected).judge(snapshot, node)
+        return evaluate(Fact(HAPROXY, "down", desired=expected), snapshot, node)
 
     def __str__(self) -> str:
         return f"{HAPROXY}.down is empty"
@@ -256,15 +258,15 @@ class ReachesServers:
 
     balancers: tuple[str, ...]
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         views = {each: snapshot.value(each, HAPROXY) for each in self.balancers}
         own = views[node]
         if not isinstance(own, Balancer):
-            return Judgement(None, f"{node}: {HAPROXY}: {own}", ((node, HAPROXY, str(own)),))
+            return Evaluation(None, f"{node}: {HAPROXY}: {own}", ((node, HAPROXY, str(own)),))
         lost = [listener for listener in own.empty
                 if any(isinstance(view, Balancer) and listener not in view.empty for view in views.values())]
         because = f"HAProxy reaches no server of {', '.join(lost)}, although others do" if lost else str(self)
-        return Judgement(not lost, f"{node}: {because}", ((node, f"{HAPROXY}.empty", str(own.empty)),))
+        return Evaluation(not lost, f"{node}: {because}", ((node, f"{HAPROXY}.empty", str(own.empty)),))
 
     def __str__(self) -> str:
         return "HAProxy reaches a server of every listener that has one"
@@ -322,7 +324,8 @@ def invariants(site: Site) -> tuple[Invariant, ...]:
         *one_holder, *ready, *_together(site),
         Invariant("every HAProxy sees every member up", OnEvery(names, SeesAllUp(names)),
                   "check the service that is down, then the network between it and that HAProxy"),
-        Invariant("every listener has a member that is up", OnEvery(names, Fact(HAPROXY, "empty", wanted=())),
+        Invariant("every listener has a member that is up",
+                  OnEvery(names, Fact(HAPROXY, "empty", desired=())),
                   "start the service behind it: fournines apply"),
         *agreed,
     )

@@ -91,8 +91,8 @@ def router_ids(vips: Sequence[Vip]) -> dict[str, int]:
     """The VRRP router id (1 to 255) by VIP name: the address's last byte, or the next free number."""
     taken: dict[str, int] = {}
     for vip in vips:
-        wanted = vip.address.packed[-1] or 255
-        turn = [*range(wanted, 256), *range(1, wanted)]
+        desired = vip.address.packed[-1] or 255
+        turn = [*range(desired, 256), *range(1, desired)]
         taken[vip.name] = next(number for number in turn if number not in taken.values())
     return taken
 

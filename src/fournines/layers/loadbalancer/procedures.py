@@ -15,13 +15,14 @@ from fournines.blueprint.predicate import (
     All,
     Answers,
     Either,
+    Evaluation,
     Fact,
-    Judgement,
     Not,
     OnEvery,
     OnOthers,
     Predicate,
     Surely,
+    evaluate,
 )
 from fournines.blueprint.requests import FileFacts, JsonValue, RemoveFile, Request, Run, WriteFile
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
@@ -62,17 +63,17 @@ def probe(site: Site) -> Probe:
 
 @dataclass(frozen=True, slots=True)
 class InPlace:
-    """The configuration is already installed, so it was checked before. ``wanted`` maps node to SHA-256."""
+    """The configuration is already installed, so it was checked before. ``desired`` maps node to SHA-256."""
 
     program: str
-    wanted: Mapping[str, str]
+    desired: Mapping[str, str]
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
-        inner = Fact(CONFIGURATIONS, self.program, wanted=self.wanted[node]).judge(snapshot, node)
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
+        inner = evaluate(Fact(CONFIGURATIONS, self.program, desired=self.desired[node]), snapshot, node)
         if inner.truth is None:
             return inner
         what = "is already installed" if inner.truth else "is new"
-        return Judgement(inner.truth, f"{node}: the configuration of {self.program} {what}", inner.consulted)
+        return Evaluation(inner.truth, f"{node}: the configuration of {self.program} {what}", inner.consulted)
 
     def __str__(self) -> str:
         return f"the configuration of {self.program} is installed"
@@ -102,7 +103,7 @@ def _haproxy_in_place(site: Site) -> InPlace:
 
 def invariants(site: Site) -> tuple[Invariant, ...]:
     """Only an installed file must be running. One that is not installed yet is left to the next apply."""
-    runs = Either((Not(_haproxy_in_place(site)), health.runs_with_wanted(site)))
+    runs = Either((Not(_haproxy_in_place(site)), health.runs_with_desired(site)))
     return (Invariant(
         "every HAProxy runs its installed configuration", OnEvery(site.controllers, runs),
         f"its reload failed, and a restart would fail too: see journalctl -u {artifacts.HAPROXY_UNIT} there "
@@ -137,7 +138,7 @@ def services(site: Site) -> tuple[Service, ...]:
     return (
         Service(artifacts.HAPROXY_UNIT, names, artifacts.HAPROXY_FILES, Gate(balances, _READY_S),
                 others_ok=OnOthers(names, balances), on_change=OnChange.RELOAD,
-                effective=health.runs_with_wanted(site), needs=(_HAPROXY_ACCEPTS,)),
+                effective=health.runs_with_desired(site), needs=(_HAPROXY_ACCEPTS,)),
         Service(artifacts.KEEPALIVED_UNIT, names, artifacts.KEEPALIVED_FILES, Gate(takes_part, _READY_S),
                 others_ok=OnOthers(site.established, _stands_by(site)), on_change=OnChange.RELOAD,
                 starts_last=tuple(name for name in names if name in site.joining),

@@ -106,7 +106,7 @@ def invariants(site: Site) -> tuple[Invariant, ...]:
     """Daemons that cannot hear each other do no harm and give no protection. Only this reveals it."""
     nodes = _nodes(site)
     return (Invariant(
-        "the VRRP quorum daemons hear each other", OnEvery(nodes, Fact(UNHEARD, wanted=())),
+        "the VRRP quorum daemons hear each other", OnEvery(nodes, Fact(UNHEARD, desired=())),
         f"systemctl status {UNIT}; if all run, allow UDP port {PORT} between the controllers"),
     ) if nodes else ()
 

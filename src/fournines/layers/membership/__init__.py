@@ -51,7 +51,7 @@ def _contribute(site: Site) -> Contribution:
         checks=(maintenance.none_drained(site), *procedures.preparing(site)),
         services=procedures.services(site),
         steps=procedures.steps(site),
-        probes=(*health.probes(site, procedures.wanted(site)), *nodelist.probes(site)),
+        probes=(*health.probes(site, procedures.desired(site)), *nodelist.probes(site)),
         invariants=health.invariants(site),
         singletons=health.singletons(site),
         members=(health.members(site),),

@@ -42,7 +42,7 @@ START_QNETD, START_QDEVICE = start_of("membership", QNETD_UNIT), start_of("membe
 VOTED = Fact(QUORUM, "arbitrator", Test.EQ, Vote.GIVEN)
 # One member may go down without losing quorum, with an arbitrator or while one is being removed. A member
 # with no quorum device configured needs no spare vote. One whose configured device is not running does.
-SPARE = Either((All((Fact(QUORUM, "arbitrator", Test.EQ, Vote.NOT_ASKED), Fact(DEVICE, wanted=False))),
+SPARE = Either((All((Fact(QUORUM, "arbitrator", Test.EQ, Vote.NOT_ASKED), Fact(DEVICE, desired=False))),
                 Fact(QUORUM, "spare", Test.GE, 1)))
 _READY_S = 60.0
 
@@ -174,12 +174,12 @@ def probes(site: Site) -> tuple[Probe, ...]:
     here = nodes(site)
     notes = {**{node: NOTES["member"] for node in site.controllers},
              **{node: NOTES["arbitrator"] for node in here}}
-    look = Probe(CERTIFICATES, {node: FileFacts((path,)) for node, path in notes.items()},
-                 answers.parse_digest)
+    imported = Probe(CERTIFICATES, {node: FileFacts((path,)) for node, path in notes.items()},
+                     answers.parse_digest)
     if not here:
-        return (look,)
+        return (imported,)
     ask = Run(("corosync-qnetd-tool", "-s"), check=False, timeout_s=15.0)
-    return (look, Probe(ARBITRATOR, dict.fromkeys(here, ask), answers.parse_arbitrator))
+    return (imported, Probe(ARBITRATOR, dict.fromkeys(here, ask), answers.parse_arbitrator))
 
 
 def invariants(site: Site) -> tuple[Invariant, ...]:

@@ -17,7 +17,7 @@ from fournines.layers.membership import artifacts
 
 LOAD, PROBE = "membership: load Corosync's key", "membership.key"
 _LOADED = "/run/fournines/corosync-reloaded"
-_CURRENT = Fact(PROBE, "older", wanted=False)
+_CURRENT = Fact(PROBE, "older", desired=False)
 
 
 def probe(site: Site) -> Probe:
@@ -32,7 +32,7 @@ def step(site: Site) -> Step:
     reload = (Run(("corosync-cfgtool", "-R")), Run(("install", "-D", "/dev/null", _LOADED)))
     return Step(LOAD, On.ROLLING, dict.fromkeys(names, reload),
                 why="all members switch to the new key together, without a restart",
-                unless=_CURRENT, only_if=OnEvery(names, Fact(PROBE, "unwritten", wanted=())),
+                unless=_CURRENT, only_if=OnEvery(names, Fact(PROBE, "unwritten", desired=())),
                 refusal="every member must have the new key file first: bring it back, then apply again",
                 until=Gate(_CURRENT, 30.0))
 
@@ -40,4 +40,4 @@ def step(site: Site) -> Step:
 def invariant(site: Site) -> Invariant:
     """Otherwise a member that restarts cannot rejoin."""
     return Invariant("Corosync runs with the key that was written",
-                     OnEvery(site.controllers, Fact(PROBE, "behind", wanted=False)), "fournines apply")
+                     OnEvery(site.controllers, Fact(PROBE, "behind", desired=False)), "fournines apply")

@@ -41,7 +41,7 @@ def _configuration(site: Site, asked: Resources) -> Configuration:
         resources=(fencing.resources(site.cluster, timers) + watchdog.resources(site)
                    + reach.resources(site, run) + run + remote),
         levels=(*(Level(f"fl_{node}_{level}", node, level, (
-            *((remote_nodes.guard(level),) if node in computes else ()),
+            *((remote_nodes.condition_id(level),) if node in computes else ()),
             *(each.name for each in devices if (each.node, each.level) == (node, level))))
             for node, level in dict.fromkeys((each.node, each.level) for each in devices)),
             *watchdog.levels(site)),

@@ -9,13 +9,14 @@ from fournines.blueprint.contribution import Invariant, Members, SelfTest, Singl
 from fournines.blueprint.predicate import (
     Agree,
     All,
+    Evaluation,
     Fact,
-    Judgement,
     OnAny,
     OnEvery,
     OnExactly,
     Predicate,
     Test,
+    evaluate,
 )
 from fournines.blueprint.requests import FileFacts, Run
 from fournines.blueprint.resources import RESOURCES, Resources, Runs, promoted_on_one, runs_on_one
@@ -47,11 +48,11 @@ QUORATE = Fact(QUORUM, "quorate")
 _PROBE_S = 15.0
 
 
-def probes(site: Site, wanted: str) -> tuple[Probe, ...]:
-    """The probes for every member. ``wanted`` is the desired configuration, for the comparison."""
+def probes(site: Site, desired: str) -> tuple[Probe, ...]:
+    """The probes for every member. ``desired`` is the desired configuration, for the comparison."""
     names = site.controllers
     monitor = Run(("crm_mon", "--one-shot", "--inactive", "--output-as=xml"), check=False, timeout_s=_PROBE_S)
-    compare = Run((artifacts.LOAD_SCRIPT, "compare"), stdin=wanted, timeout_s=2 * _PROBE_S)
+    compare = Run((artifacts.LOAD_SCRIPT, "compare"), stdin=desired, timeout_s=2 * _PROBE_S)
     return (
         Probe(QUORUM, dict.fromkeys(names, Run(("corosync-quorumtool", "-s"), check=False,
                                                timeout_s=_PROBE_S)), answers.parse_quorum),
@@ -82,16 +83,16 @@ class Online:
 
     none_lost: bool = False
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         seen = snapshot.value(node, PACEMAKER)
         if isinstance(seen, Absent | Gone) or not isinstance(seen, answers.Pacemaker):
-            return Judgement(None, f"{node}: {PACEMAKER}: {seen}", ((node, PACEMAKER, str(seen)),))
+            return Evaluation(None, f"{node}: {PACEMAKER}: {seen}", ((node, PACEMAKER, str(seen)),))
         state = seen.nodes.get(node, "not a member")
         lost = [name for name, each in seen.nodes.items() if self.none_lost and each == "unclean"]
         consulted = ((node, PACEMAKER, f"{state}, lost: {', '.join(lost) or 'none'}"),)
         if lost:
-            return Judgement(False, f"{node}: {', '.join(lost)} is lost and not yet fenced", consulted)
-        return Judgement(state == "online", f"{node}: is {state} in the cluster", consulted)
+            return Evaluation(False, f"{node}: {', '.join(lost)} is lost and not yet fenced", consulted)
+        return Evaluation(state == "online", f"{node}: is {state} in the cluster", consulted)
 
     def __str__(self) -> str:
         return "Pacemaker has it online" + (" and no node is unclean" if self.none_lost else "")
@@ -102,15 +103,15 @@ class Manages:
     """Neither the cluster nor a resource is in maintenance or unmanaged. The reasons omit the node's name,
     because they apply to the whole cluster."""
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         seen = snapshot.value(node, PACEMAKER)
         if not isinstance(seen, answers.Pacemaker):
-            return Judgement(None, f"{node}: {PACEMAKER}: {seen}", ((node, PACEMAKER, str(seen)),))
+            return Evaluation(None, f"{node}: {PACEMAKER}: {seen}", ((node, PACEMAKER, str(seen)),))
         because = ("the cluster property maintenance-mode is true, so nothing is "
                    "recovered" if seen.maintenance
                    else f"Pacemaker does not manage {', '.join(seen.unmanaged)}" if seen.unmanaged
                    else "Pacemaker manages every resource")
-        return Judgement(not seen.maintenance and not seen.unmanaged, because, ((node, PACEMAKER, because),))
+        return Evaluation(not seen.maintenance and not seen.unmanaged, because, ((node, PACEMAKER, because),))
 
     def __str__(self) -> str:
         return "Pacemaker manages all its resources"
@@ -120,35 +121,35 @@ class Manages:
 class Controls:
     """The node is Pacemaker's designated controller (DC)."""
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         seen = snapshot.value(node, PACEMAKER)
         if not isinstance(seen, answers.Pacemaker):
-            return Judgement(None, f"{node}: {PACEMAKER}: {seen}", ((node, PACEMAKER, str(seen)),))
-        return Judgement(seen.dc == node, f"{node}: the DC is {seen.dc or 'not elected'}",
-                         ((node, PACEMAKER, seen.dc),))
+            return Evaluation(None, f"{node}: {PACEMAKER}: {seen}", ((node, PACEMAKER, str(seen)),))
+        return Evaluation(seen.dc == node, f"{node}: the DC is {seen.dc or 'not elected'}",
+                          ((node, PACEMAKER, seen.dc),))
 
     def __str__(self) -> str:
         return "it is Pacemaker's DC"
 
 
 @dataclass(frozen=True, slots=True)
-class AsWanted:
+class AsDesired:
     """The running configuration is the desired one, ``early`` or ``whole``. If not, the reason lists the
     differences and what Pacemaker would do."""
 
     which: str
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         seen = snapshot.value(node, CONFIGURATION)
         if not isinstance(seen, answers.Difference):
-            return Judgement(None, f"{node}: {CONFIGURATION}: {seen}", ((node, CONFIGURATION, str(seen)),))
+            return Evaluation(None, f"{node}: {CONFIGURATION}: {seen}", ((node, CONFIGURATION, str(seen)),))
         changes = seen.of(self.which)
         if not changes:
-            return Judgement(True, f"{node}: Pacemaker's configuration is up to date",
-                             ((node, CONFIGURATION, "up to date"),))
+            return Evaluation(True, f"{node}: Pacemaker's configuration is up to date",
+                              ((node, CONFIGURATION, "up to date"),))
         preview = ", ".join(seen.preview) or "nothing"
-        return Judgement(False, f"{node}: {', '.join(changes)}; Pacemaker would: {preview}",
-                         ((node, CONFIGURATION, ", ".join(changes)),))
+        return Evaluation(False, f"{node}: {', '.join(changes)}; Pacemaker would: {preview}",
+                          ((node, CONFIGURATION, ", ".join(changes)),))
 
     def __str__(self) -> str:
         return "Pacemaker's configuration is up to date"
@@ -163,15 +164,15 @@ class Proven:
     against: dict[str, str] = field(default_factory=dict)
     """The target node, by device."""
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         seen = snapshot.value(node, FENCING)
         if not isinstance(seen, answers.SelfTests):
-            return Judgement(None, f"{node}: {FENCING}: {seen}", ((node, FENCING, str(seen)),))
+            return Evaluation(None, f"{node}: {FENCING}: {seen}", ((node, FENCING, str(seen)),))
         missing = [name for name, digest in self.digests.items()
                    if self.against[name] != node and seen.digests.get(name) != digest]
         because = (f"has not tested {', '.join(missing)} yet" if missing
                    else "every fencing device passed its test")
-        return Judgement(not missing, f"{node}: {because}", ((node, FENCING, because),))
+        return Evaluation(not missing, f"{node}: {because}", ((node, FENCING, because),))
 
     def __str__(self) -> str:
         return "every fencing device passed its test"
@@ -184,10 +185,10 @@ class Voting:
     arbitrator: str
     members: tuple[str, ...]
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         if node == self.arbitrator:
-            return OnAny(self.members, arbitrator.VOTED).judge(snapshot, node)
-        return All((QUORATE, Online())).judge(snapshot, node)
+            return evaluate(OnAny(self.members, arbitrator.VOTED), snapshot, node)
+        return evaluate(All((QUORATE, Online())), snapshot, node)
 
     def __str__(self) -> str:
         return f"it has quorum and is online; {self.arbitrator}: a member has its vote"
@@ -275,7 +276,7 @@ def invariants(site: Site) -> tuple[Invariant, ...]:
                     f"{each.name}", needs_all=True) for each in devices),
         Invariant("every member has tested the fencing devices that it may use", proven(site, names),
                   "make it reachable from the node's management network, then: fournines apply"),
-        Invariant("Pacemaker's configuration matches the cluster file", OnAny(names, AsWanted("whole")),
+        Invariant("Pacemaker's configuration matches the cluster file", OnAny(names, AsDesired("whole")),
                   "fournines plan shows the differences, and fournines apply loads the configuration"),
         Invariant("crm_verify accepts Pacemaker's configuration", OnEvery(names, Fact(VERIFIED, "clean")),
                   "see crm_verify --live-check -V"),

@@ -8,7 +8,7 @@ from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.drained import InService
 from fournines.blueprint.operation import Work
 from fournines.blueprint.preconditions import precondition
-from fournines.blueprint.predicate import All, Fact, Judgement, OnAny, Test
+from fournines.blueprint.predicate import All, Evaluation, Fact, OnAny, Test
 from fournines.blueprint.requests import Run
 from fournines.blueprint.resources import RESOURCES, Placements
 from fournines.blueprint.snapshot import Snapshot
@@ -24,12 +24,12 @@ _MOVED_S = 600.0
 class RunsNothing:
     """Pacemaker has no resource active on the node."""
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         seen = snapshot.value(node, RESOURCES)
         if not isinstance(seen, Placements):
-            return Judgement(None, f"{node}: {RESOURCES}: {seen}", ((node, RESOURCES, str(seen)),))
+            return Evaluation(None, f"{node}: {RESOURCES}: {seen}", ((node, RESOURCES, str(seen)),))
         active = ", ".join(each.resource for each in seen.placed if each.node == node)
-        return Judgement(not active, f"{node}: runs {active or 'no resource'}", ((node, RESOURCES, active),))
+        return Evaluation(not active, f"{node}: runs {active or 'no resource'}", ((node, RESOURCES, active),))
 
     def __str__(self) -> str:
         return "it runs no resource"
@@ -47,7 +47,7 @@ def drain(site: Site, node: str) -> Work:
     if node not in site.controllers:
         return Work()
     asked = site.exchange.resources + site.exchange.service_resources + configuration.addresses(site)
-    moved = All((Fact(PACEMAKER, f"nodes.{node}", wanted="standby"), RunsNothing(),
+    moved = All((Fact(PACEMAKER, f"nodes.{node}", desired="standby"), RunsNothing(),
                  *health.settled(asked, site.controllers)))
     step = Step("membership: put the node in standby", On.EACH,
                 {node: (Run(("crm_standby", "--node", node, "--update", "on")),)},

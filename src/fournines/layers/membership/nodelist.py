@@ -11,7 +11,7 @@ import hashlib
 import re
 from dataclasses import dataclass
 
-from fournines.blueprint.predicate import All, Fact, Judgement, Not, Predicate, Surely, Test
+from fournines.blueprint.predicate import All, Evaluation, Fact, Not, Predicate, Surely, Test
 from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
 from fournines.blueprint.steps import Gate, LiveChange, On, Step
@@ -90,31 +90,31 @@ def _with_ids(site: Site, script: str) -> Run:
 
 @dataclass(frozen=True, slots=True)
 class OnlyMembersDiffer:
-    """The running Corosync differs from ``wanted``, and only in nodes that are not connected."""
+    """The running Corosync differs from ``desired``, and only in nodes that are not connected."""
 
-    wanted: Nodelist
+    desired: Nodelist
     joining: frozenset[str]
     new_arbitrator: bool
     """The arbitrator was reinstalled, so its vote is not counted on now."""
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
-        seen, wanted = snapshot.value(node, RUNNING), self.wanted
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
+        seen, desired = snapshot.value(node, RUNNING), self.desired
         if not isinstance(seen, Nodelist):
-            return Judgement(None, f"{node}: {RUNNING}: {seen}", ((node, RUNNING, str(seen)),))
-        changed = sorted({name for _, name, _, _ in seen.nodes ^ wanted.nodes})
-        moved = seen.arbitrator != wanted.arbitrator
-        dropped = {entry[0] for entry in seen.nodes if entry not in wanted.nodes or entry[1] in self.joining}
-        applies = (bool(changed or moved) and seen.rest == wanted.rest and not dropped & seen.connected
+            return Evaluation(None, f"{node}: {RUNNING}: {seen}", ((node, RUNNING, str(seen)),))
+        changed = sorted({name for _, name, _, _ in seen.nodes ^ desired.nodes})
+        moved = seen.arbitrator != desired.arbitrator
+        dropped = {entry[0] for entry in seen.nodes if entry not in desired.nodes or entry[1] in self.joining}
+        applies = (bool(changed or moved) and seen.rest == desired.rest and not dropped & seen.connected
                    and (self.new_arbitrator or not moved))
         said = ", ".join([*changed, *(["the arbitrator"] if moved else [])]) or "no node"
-        return Judgement(applies, f"{node}: Corosync's list of nodes differs for {said}",
-                         ((node, RUNNING, said),))
+        return Evaluation(applies, f"{node}: Corosync's list of nodes differs for {said}",
+                          ((node, RUNNING, said),))
 
     def __str__(self) -> str:
         return "only nodes that are not connected have changed"
 
 
-def wanted_nodelist(site: Site) -> Nodelist:
+def desired_nodelist(site: Site) -> Nodelist:
     """That of the cluster file."""
     cluster, second = site.cluster, "replication" in site.cluster.networks
     return Nodelist(
@@ -127,7 +127,7 @@ def live_change(site: Site) -> LiveChange:
     """For the service of Corosync."""
     new_arbitrator = not site.joining.isdisjoint(arbitrator.nodes(site))
     interim = artifacts.corosync_text(site, without=site.joining)
-    applies = OnlyMembersDiffer(wanted_nodelist(site), site.joining, new_arbitrator)
+    applies = OnlyMembersDiffer(desired_nodelist(site), site.joining, new_arbitrator)
     return LiveChange(artifacts.COROSYNC, applies,
                       (Run(("sh", "-c", _RELOAD, "sh", artifacts.COROSYNC), stdin=interim),),
                       "only its list of nodes changes, which needs no restart", Gate(_loaded(site), _SEEN_S))
@@ -144,4 +144,4 @@ def purge(site: Site, needs: tuple[str, ...]) -> Step:
 
 
 def _loaded(site: Site) -> Predicate:
-    return All((Fact(RUNNING, "nodes", Test.EQ, wanted_nodelist(site).nodes), Fact(QUORUM, "quorate")))
+    return All((Fact(RUNNING, "nodes", Test.EQ, desired_nodelist(site).nodes), Fact(QUORUM, "quorate")))

@@ -67,7 +67,7 @@ def _joined(site: Site) -> tuple[Predicate, ...]:
 
 
 @lru_cache(maxsize=1)
-def wanted(site: Site) -> str:
+def desired(site: Site) -> str:
     """The input of cib_load.py: the configuration without and with the services."""
     return json.dumps({"early": cib.emit(configuration.early(site)), "whole": artifacts.cib_text(site)})
 
@@ -133,11 +133,11 @@ def _load(site: Site, name: str, which: str, asked: Resources, needs: tuple[str,
     asked = asked + configuration.addresses(site)
     elected = Fact(answers.PACEMAKER, "dc", Test.NE, "")
     return Step(name, On.FIRST,
-                {node: (Run((artifacts.LOAD_SCRIPT, "load", which), stdin=wanted(site), timeout_s=120.0),)
+                {node: (Run((artifacts.LOAD_SCRIPT, "load", which), stdin=desired(site), timeout_s=120.0),)
                  for node in names},
                 why="the configuration is validated by Pacemaker and loaded in one transaction",
-                unless=health.AsWanted(which), only_if=All((health.QUORATE, elected, health.Manages())),
+                unless=health.AsDesired(which), only_if=All((health.QUORATE, elected, health.Manages())),
                 refusal="nothing was changed. Bring members back until they have quorum and a DC (fournines "
                         "status), end any maintenance mode, then apply again",
-                until=Gate(All((OnAny(names, health.AsWanted(which)),
+                until=Gate(All((OnAny(names, health.AsDesired(which)),
                                 *health.settled(asked, site.established))), _SETTLED_S), needs=needs)

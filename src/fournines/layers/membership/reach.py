@@ -43,12 +43,12 @@ def resources(site: Site, asked: Resources) -> Resources:
     if not measured(site):
         return Resources()
     timers = site.timers
-    look = Primitive(PRIMITIVE, f"ocf:openstack:{AGENT}", {
+    primitive = Primitive(PRIMITIVE, f"ocf:openstack:{AGENT}", {
         "host_list": " ".join(hosts(site.cluster)), "name": REACHED, "enough": str(ENOUGH),
         "timeout": f"{timers.seconds('pacemaker.reach_timeout'):g}",
         "dampen": f"{timers.seconds('pacemaker.reach_dampen'):g}",
     }, operations(timers, monitor_s=timers.seconds("pacemaker.monitor_interval")))
-    return Resources((look,), clones=(Clone(CLONE, PRIMITIVE),), preferences=tuple(
+    return Resources((primitive,), clones=(Clone(CLONE, PRIMITIVE),), preferences=tuple(
         Preference(f"l_{name}_where_members_are_reached", name, REACHED, ENOUGH, SCORE)
         for name in _heads(asked)))
 

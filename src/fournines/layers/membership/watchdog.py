@@ -152,9 +152,9 @@ def probes(site: Site) -> tuple[Probe, ...]:
     if found is None:
         end = Run(("sh", "-c", "! grep -qsx 1 /sys/class/watchdog/*/nowayout"), check=False)
         return (held, Probe(MAY_END, dict.fromkeys(site.controllers, end), answers.parse_present))
-    look = Run(("test", "-c", _device(found)), check=False)
+    exists = Run(("test", "-c", _device(found)), check=False)
     wait = Run(("sh", "-c", _QUERY, CIB_FILE, *_PROPERTY))
-    return (Probe(WATCHDOG_DEVICE, dict.fromkeys(site.controllers, look), answers.parse_present), held,
+    return (Probe(WATCHDOG_DEVICE, dict.fromkeys(site.controllers, exists), answers.parse_present), held,
             Probe(WATCHDOG_WAIT, dict.fromkeys(site.controllers, wait), answers.parse_seconds))
 
 

@@ -20,7 +20,7 @@ _NOT_READY = "no broker is ready: see fournines status, then run the command aga
 def steps(site: Site, started: tuple[str, ...]) -> tuple[Step, ...]:
     """``started`` are the steps after which a broker runs."""
     imported = _on_a_broker(site, [
-        Fact(health.BROKER, f"accounts.{user.name}", wanted=_digest(user.password_hash))
+        Fact(health.BROKER, f"accounts.{user.name}", desired=_digest(user.password_hash))
         for user in accounts.site_definitions(site).users])
     load = Run(("rabbitmqctl", "import_definitions", DEFINITIONS), timeout_s=_TOOL_S)
     return (Step(IMPORT, On.FIRST, dict.fromkeys(site.controllers, (load,)),

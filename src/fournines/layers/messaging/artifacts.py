@@ -35,10 +35,10 @@ PLUGINS = "/etc/rabbitmq/fournines_plugins"
 BROKER_FILES = (COOKIE, CONFIG, ADVANCED, ENVIRONMENT, INETRC, BROKER_DROP_IN)
 TELL_LEADERS = "/usr/lib/fournines/rabbitmq_leaders.erl"   # clustered brokers only
 EPMD_FILES = (EPMD_DROP_IN,)
-GUARD_UNIT, GUARD = "fournines-broker-guard.service", "/usr/lib/fournines/broker_guard.py"
-GUARD_UNIT_FILE = f"/etc/systemd/system/{GUARD_UNIT}"
-GUARD_QUESTION = "/usr/lib/fournines/broker_guard.erl"
-GUARD_FILES = (GUARD_UNIT_FILE, GUARD, GUARD_QUESTION)
+WATCHDOG_UNIT, WATCHDOG = "fournines-broker-guard.service", "/usr/lib/fournines/broker_guard.py"
+WATCHDOG_UNIT_FILE = f"/etc/systemd/system/{WATCHDOG_UNIT}"
+WATCHDOG_QUESTION = "/usr/lib/fournines/broker_guard.erl"
+WATCHDOG_FILES = (WATCHDOG_UNIT_FILE, WATCHDOG, WATCHDOG_QUESTION)
 IDENTITY = tls.Identity("/etc/rabbitmq/tls", group="rabbitmq", combined=True)
 DISTRIBUTION_TLS = "/etc/rabbitmq/inter_node_tls.config"
 RELAY_UNIT, RELAY_PORT = "fournines-erl-call-relay.service", 25671
@@ -84,9 +84,9 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
         NodeFile(BROKER_DROP_IN, systemd.emit(_broker_drop_in(site)).encode()),
         *(script("messaging", path, 0o644) for path in patches(site)),
         NodeFile(EPMD_DROP_IN, systemd.emit(_epmd_drop_in(node)).encode()),
-        NodeFile(GUARD_UNIT_FILE, systemd.emit(_guard_unit(site, node)).encode()),
-        script("messaging", GUARD),
-        script("messaging", GUARD_QUESTION, 0o644),
+        NodeFile(WATCHDOG_UNIT_FILE, systemd.emit(_watchdog_unit(site, node)).encode()),
+        script("messaging", WATCHDOG),
+        script("messaging", WATCHDOG_QUESTION, 0o644),
         *(_tls_files(site, node) if site.cluster.tls.backends else ()),
     )
 
@@ -244,12 +244,12 @@ def _relay_unit(site: Site, node: Node) -> systemd.Document:
     })
 
 
-def _guard_unit(site: Site, node: Node) -> systemd.Document:
+def _watchdog_unit(site: Site, node: Node) -> systemd.Document:
     poll_s = site.timers.seconds("rabbitmq.net_ticktime")
     return systemd.document({
         "Unit": {"Description": "RabbitMQ watchdog: restarts a partitioned or stuck broker",
                  "After": BROKER_UNIT, "StartLimitIntervalSec": 0},
-        "Service": {"ExecStart": systemd.command((GUARD, query_address(site.cluster, node), poll_s,
+        "Service": {"ExecStart": systemd.command((WATCHDOG, query_address(site.cluster, node), poll_s,
                                                   member(node.name), *map(member, site.controllers))),
                     "Restart": "always", "RestartSec": site.timers.seconds("systemd.restart_delay")},
         "Install": {"WantedBy": "multi-user.target"},

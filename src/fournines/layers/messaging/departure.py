@@ -12,7 +12,7 @@ from importlib.resources import files as package_files
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.node_names import name_list
 from fournines.blueprint.operation import Work
-from fournines.blueprint.predicate import All, Fact, Judgement, Not, OnAny, Surely, Test
+from fournines.blueprint.predicate import All, Evaluation, Fact, Not, OnAny, Surely, Test
 from fournines.blueprint.requests import JsonValue, Run, RunInUnit
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
 from fournines.blueprint.steps import Step
@@ -56,14 +56,14 @@ class QueuesSurvive:
 
     leaving: tuple[str, ...]
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         found = snapshot.value(node, PLACEMENT)
         if not isinstance(found, Placement):
-            return Judgement(None, f"{node}: {PLACEMENT}: {found}")
+            return Evaluation(None, f"{node}: {PLACEMENT}: {found}")
         lost = [f"queue {queue} is on {name_list(sorted(nodes))}"
                 for nodes, queue in (*found.replicated, *found.unreplicated)
                 if nodes and 2 * len(nodes.intersection(self.leaving)) >= len(nodes)]
-        return Judgement(not lost, "; ".join(lost) or str(self))
+        return Evaluation(not lost, "; ".join(lost) or str(self))
 
     def __str__(self) -> str:
         return f"every queue keeps a majority of its replicas without {name_list(self.leaving)}"

@@ -51,12 +51,12 @@ def added_to(plain: Contribution, site: Site) -> Contribution:
 def _adapted(service: Service, *, switching: bool) -> Service:
     """The watchdog moves to the relay before the brokers switch, so that it watches their start."""
     relay_runs = restart_of("messaging", artifacts.RELAY_UNIT)
-    if service.unit == artifacts.GUARD_UNIT and switching:
+    if service.unit == artifacts.WATCHDOG_UNIT and switching:
         return replace(service, needs=(relay_runs,))
     if service.unit != artifacts.BROKER_UNIT:
         return service
     joint = JointRestart(
-        Fact(_CONFIGURED), needs=(_CHECK, restart_of("messaging", artifacts.GUARD_UNIT)),
+        Fact(_CONFIGURED), needs=(_CHECK, restart_of("messaging", artifacts.WATCHDOG_UNIT)),
         why="Erlang distribution cannot mix TLS and plain text. AMQP is down until the brokers are back; "
             "queues and their messages are kept")
     return replace(service, files=(*service.files, artifacts.DISTRIBUTION_TLS),
@@ -71,7 +71,7 @@ def _with_check(part: Contribution, site: Site) -> Contribution:
     check = precondition(
         _CHECK, names,
         Either((OnAny(names, Fact(_CONFIGURED)),
-                OnEvery(names, Fact(_PLAIN_BROKER, "state", wanted="ready")))),
+                OnEvery(names, Fact(_PLAIN_BROKER, "state", desired="ready")))),
         why="a broker that does not come back would prolong the outage",
         refusal="bring every broker back first (rabbitmqctl cluster_status), then apply again")
     return replace(part, steps=(*part.steps, check), probes=(

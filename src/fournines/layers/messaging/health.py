@@ -15,8 +15,8 @@ from fournines.blueprint.contribution import Invariant, Members
 from fournines.blueprint.predicate import (
     All,
     Either,
+    Evaluation,
     Fact,
-    Judgement,
     Not,
     OnAny,
     OnEvery,
@@ -24,6 +24,7 @@ from fournines.blueprint.predicate import (
     Predicate,
     Surely,
     Test,
+    evaluate,
 )
 from fournines.blueprint.requests import JsonValue, Run, TcpConnect
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
@@ -32,12 +33,12 @@ from fournines.layers.layer import Site
 from fournines.layers.messaging.artifacts import (
     DISTRIBUTION_PORT,
     EPMD_PORT,
-    GUARD_UNIT,
+    WATCHDOG_UNIT,
     member,
     query_address,
 )
 
-BROKER, PORT_MAPPER, GUARD = "messaging.broker", "messaging.port_mapper", "messaging.guard"
+BROKER, PORT_MAPPER, WATCHDOG = "messaging.broker", "messaging.port_mapper", "messaging.guard"
 _QUESTION = (package_files("fournines.layers.messaging") / "node" / "status.erl").read_text(encoding="utf-8")
 
 _ASK_S, _ONE_AT_A_TIME = 5.0, "/run/lock/fournines-broker-questions"
@@ -127,14 +128,14 @@ def probes(site: Site) -> tuple[Probe, ...]:
                        for node in site.cluster.controllers}, parse_broker),
         Probe(PORT_MAPPER, {name: TcpConnect(address, EPMD_PORT) for name, address in addresses.items()},
               parse_port_mapper),
-        active(GUARD, GUARD_UNIT, addresses),
+        active(WATCHDOG, WATCHDOG_UNIT, addresses),
     )
 
 
 def healthy(site: Site) -> Predicate:
     """This broker is ready, has all members and no partition, and all its replicas are serving."""
-    return All((Fact(BROKER, "state", wanted="ready"), Fact(BROKER, "members", wanted=all_brokers(site)),
-                Fact(BROKER, "partitions", wanted=()), Fact(BROKER, "silent", wanted=())))
+    return All((Fact(BROKER, "state", desired="ready"), Fact(BROKER, "members", desired=all_brokers(site)),
+                Fact(BROKER, "partitions", desired=()), Fact(BROKER, "silent", desired=())))
 
 
 def all_brokers(site: Site) -> tuple[str, ...]:
@@ -142,7 +143,7 @@ def all_brokers(site: Site) -> tuple[str, ...]:
     return tuple(sorted(site.controllers))
 
 
-SERVES = Fact(BROKER, "state", wanted="ready")
+SERVES = Fact(BROKER, "state", desired="ready")
 _GROW = ("fournines apply adds them; if it cannot, rabbitmq-queues grow shows why, and an unused queue can "
          "be deleted")
 # Never automatic: only the operator can tell that the missing broker is lost and its newer data with it.
@@ -155,15 +156,15 @@ _FORCE_BOOT = ("If all remaining brokers wait for Mnesia tables because one is p
 class Complete:
     """Every quorum queue has its full number of replicas. Each broker knows all queues."""
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
-        fact = Fact(BROKER, "incomplete", wanted=())
-        inner = fact.judge(snapshot, node)
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
+        fact = Fact(BROKER, "incomplete", desired=())
+        inner = evaluate(fact, snapshot, node)
         if inner.truth is not False:
             return inner
         few = fact.seen(snapshot, node)
         named = ", ".join(map(str, few)) if isinstance(few, tuple) else few
-        return Judgement(False, f"{node}: quorum queues with too few replicas: {named} ({_GROW})",
-                         inner.consulted)
+        return Evaluation(False, f"{node}: quorum queues with too few replicas: {named} ({_GROW})",
+                          inner.consulted)
 
     def __str__(self) -> str:
         return "every quorum queue has all its replicas"
@@ -197,13 +198,13 @@ def members(site: Site) -> Members:
     """A majority must stay up. A minority pauses, and quorum queues need a majority to confirm messages.
     A broker with a resource alarm is ready, but blocks its publishers."""
     return Members("messaging", healthy(site), site.controllers, needs=len(site.controllers) // 2 + 1,
-                   works=Fact(BROKER, "alarms", wanted=()))
+                   works=Fact(BROKER, "alarms", desired=()))
 
 
 def invariants(site: Site) -> tuple[Invariant, ...]:
     """What ``verify`` checks."""
-    def on_every(name: str, field: str, wanted: object, remedy: str) -> Invariant:
-        return Invariant(name, OnEvery(site.controllers, Fact(BROKER, field, wanted=wanted)), remedy)
+    def on_every(name: str, field: str, desired: object, remedy: str) -> Invariant:
+        return Invariant(name, OnEvery(site.controllers, Fact(BROKER, field, desired=desired)), remedy)
 
     return (
         on_every("every broker is ready", "state", "ready",
@@ -218,7 +219,7 @@ def invariants(site: Site) -> tuple[Invariant, ...]:
                  f"rabbitmqctl set_cluster_name {site.cluster.name}"),
         on_every("no broker has seen a partition", "partitions", (),
                  "the watchdog restarts the partitioned broker; see journalctl -u fournines-broker-guard"),
-        Invariant("the watchdog runs beside every broker", OnEvery(site.controllers, Fact(GUARD)),
+        Invariant("the watchdog runs beside every broker", OnEvery(site.controllers, Fact(WATCHDOG)),
                   "see journalctl -u fournines-broker-guard on that node; then: fournines apply"),
         Invariant("every quorum queue has all its replicas", complete(site), "fournines apply adds them"),
         on_every("every quorum queue replica is serving", "silent", (),

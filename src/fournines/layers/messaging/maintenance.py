@@ -51,7 +51,7 @@ def drain(site: Site, node: str) -> Work:
     if not _is_clustered(site, node):
         return Work()
     drop_in = systemd.emit(systemd.document({"Service": {"ExecStartPost": "-" + systemd.command(_DRAIN)}}))
-    done = Either((All((Fact(IN_MAINTENANCE), Fact(health.BROKER, "leads", wanted=0))), _STOPPED))
+    done = Either((All((Fact(IN_MAINTENANCE), Fact(health.BROKER, "leads", desired=0))), _STOPPED))
     at_start = Step("messaging: drain the broker at every start", On.EACH,
                     {node: (WriteFile(SCRIPT, script("messaging", SCRIPT).content),
                             WriteFile(DROP_IN, drop_in.encode()), Unit("daemon-reload"))},

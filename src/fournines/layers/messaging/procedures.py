@@ -38,8 +38,8 @@ def services(site: Site) -> tuple[Service, ...]:
                 former_files=(artifacts.DEFINITIONS,),
                 refusal=f"if a broker does not respond, stop it (systemctl stop {artifacts.BROKER_UNIT}) and "
                         "apply again, which starts it with the new files"),
-        Service(artifacts.GUARD_UNIT, site.controllers, artifacts.GUARD_FILES,
-                ready=Gate(Fact(health.GUARD), timeout_s=10.0), needs=(_STARTED,)),
+        Service(artifacts.WATCHDOG_UNIT, site.controllers, artifacts.WATCHDOG_FILES,
+                ready=Gate(Fact(health.WATCHDOG), timeout_s=10.0), needs=(_STARTED,)),
     )
 
 
@@ -82,7 +82,7 @@ def steps(site: Site) -> tuple[Step, ...]:
     decide the result.
     """
     names = site.controllers
-    guest_gone = OnEvery(names, Fact(health.BROKER, "guest", wanted=False))
+    guest_gone = OnEvery(names, Fact(health.BROKER, "guest", desired=False))
     found = [Step(
         "messaging: remove the account guest", On.FIRST,
         {name: (Run(("rabbitmqctl", "delete_user", "guest"), timeout_s=_TOOL_S, check=False),)
@@ -90,7 +90,7 @@ def steps(site: Site) -> tuple[Step, ...]:
         why="a broker that started before its definitions were written creates guest with a known password",
         unless=guest_gone, until=Gate(guest_gone, timeout_s=60.0), needs=(_STARTED,))]
     # Until a joining broker is a member, the queues are complete without it.
-    joined = (OnEvery(names, Fact(health.BROKER, "members", wanted=health.all_brokers(site))),) \
+    joined = (OnEvery(names, Fact(health.BROKER, "members", desired=health.all_brokers(site))),) \
         if _joining(site) else ()
     if len(names) > 1:
         found.append(Step(

@@ -110,8 +110,8 @@ def main() -> None:
     with suppress(EOFError, BrokenPipeError):
         sys.stdout.buffer.write(READY)
         sys.stdout.buffer.flush()
-        wanted = json.loads(_next_frame())
-        problem = run(wanted["argv"], wanted["harmless"], _send, _feed)
+        desired = json.loads(_next_frame())
+        problem = run(desired["argv"], desired["harmless"], _send, _feed)
         _send(b"")
         _send(problem.encode())
     os._exit(0)   # the thread still holds standard input

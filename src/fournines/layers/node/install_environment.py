@@ -41,16 +41,16 @@ def verified(incoming: Path, sha256: str) -> Path:
     sys.exit(f"{incoming / sha256} has no wheel with that hash")
 
 
-def unpack(wanted: dict[str, Any]) -> None:
+def unpack(desired: dict[str, Any]) -> None:
     """Install and compile the wheels that the environment lacks. Services may not write byte code."""
-    root, site, incoming = Path(wanted["root"]), wanted["site"], Path(wanted["incoming"])
+    root, site, incoming = Path(desired["root"]), desired["site"], Path(desired["incoming"])
     record = root / "wheels.txt"
     present = record.read_text().split() if record.exists() else []
-    new = [sha256 for sha256 in wanted["wheels"] if sha256 not in present]
+    new = [sha256 for sha256 in desired["wheels"] if sha256 not in present]
     paths = [verified(incoming, sha256) for sha256 in new]
     if not present:
-        run(f"/usr/bin/python{wanted['python']}", "-m", "venv", "--without-pip", str(root))
-    sys.path.append(str(verified(incoming, wanted["installer"])))
+        run(f"/usr/bin/python{desired['python']}", "-m", "venv", "--without-pip", str(root))
+    sys.path.append(str(verified(incoming, desired["installer"])))
     installer, sources, destinations = (importlib.import_module(f"installer{name}")
                                         for name in ("", ".sources", ".destinations"))
     scheme = {"purelib": site, "platlib": site, "scripts": f"{root}/bin", "headers": f"{root}/include",
@@ -113,26 +113,26 @@ def remove_unused(home: Path) -> None:
             shutil.rmtree(path)
 
 
-def install(wanted: dict[str, Any]) -> None:
+def install(desired: dict[str, Any]) -> None:
     """Runs that overlap take turns."""
-    root, link = Path(wanted["root"]), Path(wanted["link"])
+    root, link = Path(desired["root"]), Path(desired["link"])
     marks = root / "parts"
     root.parent.mkdir(parents=True, exist_ok=True)
     fcntl.flock(os.open(root.parent, os.O_RDONLY), fcntl.LOCK_EX)
-    unpack(wanted)
-    borrow(Path(wanted["site"]), wanted["borrowed"])
-    for name, part in wanted["parts"].items():
+    unpack(desired)
+    borrow(Path(desired["site"]), desired["borrowed"])
+    for name, part in desired["parts"].items():
         if not (marks / name).exists():
-            set_up(part, wanted["root"], wanted["site"])
+            set_up(part, desired["root"], desired["site"])
     run("sync", "--file-system", str(root))
     marks.mkdir(exist_ok=True)
-    for name in wanted["parts"]:
-        (marks / name).write_text(wanted["root"])
+    for name in desired["parts"]:
+        (marks / name).write_text(desired["root"])
     following = link.with_name(".next")
     following.unlink(missing_ok=True)
     following.symlink_to(root.name)
     following.replace(link)
-    shutil.rmtree(wanted["incoming"])
+    shutil.rmtree(desired["incoming"])
     remove_unused(root.parent)
 
 

@@ -42,7 +42,7 @@ def forget(site: Site, departure: Departure) -> Work:
     delete = members.step(
         f"ovn: delete the chassis of {name_list(removed)}", "the other chassis keep tunnels to it",
         lambda _: tuple(Run((*_SBCTL, "--if-exists", "chassis-del", name)) for name in removed),
-        done=All(tuple(Not(Fact(CHASSIS, test=Test.HAS, wanted=name)) for name in removed)),
+        done=All(tuple(Not(Fact(CHASSIS, test=Test.HAS, desired=name)) for name in removed)),
         healthy=health.is_member(SOUTHBOUND))
     return work.then(Work((delete,), (Probe(CHASSIS, dict.fromkeys(members.staying, _LIST), parse_chassis),)))
 

@@ -20,9 +20,9 @@ from fournines.layers.ovn.central import DATABASES, IDENTITY, NORTHD_UNIT, OvnDa
 
 NORTHD, CONTROLLER, SETUP, SWITCH = "ovn.northd", "ovn.controller", "ovn.chassis", "ovn.switch"
 GATEWAY_PORTS = "ovn.gateway"
-NORTHD_RUNS = Fact(NORTHD, test=Test.IN, wanted=("Status: active", "Status: standby"))
-CONNECTED = Fact(CONTROLLER, wanted="connected")
-SWITCH_RUNS = Fact(SWITCH, test=Test.HAS, wanted="Open vSwitch")
+NORTHD_RUNS = Fact(NORTHD, test=Test.IN, desired=("Status: active", "Status: standby"))
+CONNECTED = Fact(CONTROLLER, desired="connected")
+SWITCH_RUNS = Fact(SWITCH, test=Test.HAS, desired="Open vSwitch")
 _TIMEOUT_S = 10.0
 _FILE_KIND = ('if [ ! -e "$1" ]; then echo none; elif ovsdb-tool db-is-clustered "$1"; then echo clustered; '
               "else echo standalone; fi")
@@ -96,13 +96,13 @@ def _file(database: OvnDatabase) -> str:
 
 def is_member(database: OvnDatabase) -> Predicate:
     """This member is connected to a majority that has a leader."""
-    return All((Fact(_raft(database), "status", wanted="cluster member"),
+    return All((Fact(_raft(database), "status", desired="cluster member"),
                 Fact(_raft(database), "has_leader")))
 
 
 def is_complete(database: OvnDatabase, nodes: tuple[str, ...]) -> Predicate:
     """This node is a member of a cluster that has all of ``nodes``."""
-    return All((is_member(database), Fact(_raft(database), "servers", wanted=len(nodes))))
+    return All((is_member(database), Fact(_raft(database), "servers", desired=len(nodes))))
 
 
 def lists(database: OvnDatabase, address: str) -> Predicate:
@@ -117,11 +117,11 @@ def is_encrypted(database: OvnDatabase) -> Predicate:
 
 def has_file(database: OvnDatabase, kind: str) -> Predicate:
     """The database's file on this node is ``none``, ``clustered`` or ``standalone``."""
-    return Fact(_file(database), wanted=kind)
+    return Fact(_file(database), desired=kind)
 
 
 def _leads(database: OvnDatabase) -> Predicate:
-    return Fact(_raft(database), "role", wanted="leader")
+    return Fact(_raft(database), "role", desired="leader")
 
 
 def _appctl(target: str, *words: str, program: str = "ovn-appctl") -> Run:
@@ -179,11 +179,11 @@ def invariants(site: Site) -> tuple[Invariant, ...]:
     return (
         *(item for each in DATABASES for item in _of_database(each, nodes)),
         # Without it the databases accept changes, but no new port or router gets any flows.
-        Invariant("an ovn-northd is active", OnAny(nodes, Fact(NORTHD, wanted="Status: active")),
+        Invariant("an ovn-northd is active", OnAny(nodes, Fact(NORTHD, desired="Status: active")),
                   _journal(NORTHD_UNIT), service="ovn-northd"),
         Invariant("ovn-northd is active on one node and on standby on the others",
                   All((OnEvery(nodes, NORTHD_RUNS),
-                       OnExactly(1, nodes, Fact(NORTHD, wanted="Status: active")))),
+                       OnExactly(1, nodes, Fact(NORTHD, desired="Status: active")))),
                   _journal(NORTHD_UNIT)),
         Invariant("Open vSwitch is configured and running on every chassis",
                   OnEvery(chassis_nodes(site.cluster), All((SWITCH_RUNS, Fact(SETUP)))),

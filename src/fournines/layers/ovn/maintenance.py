@@ -43,7 +43,7 @@ def drain(site: Site, node: str) -> Work:
     """Neutron takes the chassis out of every router's list, and OVN moves to the next in it."""
     if node not in health.gateways(site.cluster):
         return Work()
-    moved = All((Not(Fact(IS_GATEWAY)), Fact(ROUTERS, wanted=0)))
+    moved = All((Not(Fact(IS_GATEWAY)), Fact(ROUTERS, desired=0)))
     return Work((Step("ovn: move the routers to other gateways", On.EACH, {node: (_set(""),)},
                       why="external traffic must not depend on the node", unless=moved,
                       until=Gate(moved, _MOVED_S)),), _probes(site, node))

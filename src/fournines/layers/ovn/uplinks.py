@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 
 from fournines.blueprint.preconditions import precondition
-from fournines.blueprint.predicate import Judgement
+from fournines.blueprint.predicate import Evaluation
 from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
 from fournines.blueprint.steps import Step
@@ -33,16 +33,16 @@ class _Unshared:
     nodes: Mapping[str, tuple[Node, tuple[str, ...]]]
     """Each node with its bridged networks."""
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         found = snapshot.value(node, PROBE)
         if not isinstance(found, dict):
-            return Judgement(None, f"{node}: {PROBE}: {found}", ((node, PROBE, str(found)),))
+            return Evaluation(None, f"{node}: {PROBE}: {found}", ((node, PROBE, str(found)),))
         own, bridged = self.nodes[node]
         interfaces = {network: found.get(str(address)) for network, address in own.addresses.items()}
         shared = "; ".join(f"{name} has addresses of the networks {network} and {other}"
                            for network in bridged if (name := interfaces[network]) and name not in BRIDGES
                            for other in interfaces if other != network and interfaces[other] == name)
-        return Judgement(not shared, f"{node}: {shared or self}", ((node, PROBE, shared),))
+        return Evaluation(not shared, f"{node}: {shared or self}", ((node, PROBE, shared),))
 
     def __str__(self) -> str:
         return "each bridged network has its own interface"

@@ -59,9 +59,9 @@ def probes(nodes: tuple[str, ...]) -> tuple[Probe, ...]:
     return (Probe(DISKS, dict.fromkeys(nodes, ask), parse_disks),)
 
 
-def fact(volume: SharedVolume, field: str, test: Test = Test.EQ, wanted: object = True) -> Fact:
+def fact(volume: SharedVolume, field: str, test: Test = Test.EQ, desired: object = True) -> Fact:
     """A field of the node's view of the volume. An empty ``field`` selects the whole view."""
-    return Fact(DISKS, f"{volume.name}.{field}".rstrip("."), test, wanted)
+    return Fact(DISKS, f"{volume.name}.{field}".rstrip("."), test, desired)
 
 
 def one_file_system(volume: SharedVolume, nodes: tuple[str, ...]) -> Predicate:

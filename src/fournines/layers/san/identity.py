@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from fournines.blueprint.predicate import Judgement, OnAny
+from fournines.blueprint.predicate import Evaluation, OnAny, evaluate
 from fournines.blueprint.resources import Runs
 from fournines.blueprint.snapshot import Snapshot
 from fournines.blueprint.volumes import DISKS, SharedVolume
@@ -48,18 +48,18 @@ class OwnFileSystem:
     volume: SharedVolume
     nodes: tuple[str, ...]
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         volume = self.volume
         values = {each: fact(volume, "").seen(snapshot, each) for each in self.nodes}
         seen = {each: value for each, value in values.items() if isinstance(value, Seen)}
-        managed = OnAny(self.nodes, Runs(volume.mounted_id, self.nodes)).judge(snapshot, node)
+        managed = evaluate(OnAny(self.nodes, Runs(volume.mounted_id, self.nodes)), snapshot, node)
         consulted = (*((each, f"{DISKS}.{volume.name}", str(value)) for each, value in values.items()),
                      *managed.consulted)
         if node not in seen:
-            return Judgement(None, f"{node}: {values[node]}", consulted)
+            return Evaluation(None, f"{node}: {values[node]}", consulted)
         problem = objection(volume, node, seen[node],
                             expected_uuids(volume, seen, managed=managed.truth is True))
-        return Judgement(not problem, problem or f"{node}: {self}", consulted)
+        return Evaluation(not problem, problem or f"{node}: {self}", consulted)
 
     def __str__(self) -> str:
         return f"{self.volume.disk} has the file system of volume {self.volume.name}"

@@ -29,7 +29,7 @@ def _script(verb: str, volume: SharedVolume, timeout_s: float) -> tuple[Run]:
 
 def _make(volume: SharedVolume, nodes: tuple[str, ...], needs: tuple[str, ...]) -> Step:
     exists = OnAny(nodes, Either((volume.has_data, fact(volume, "expected", Test.NE, ""))))
-    blank = All((fact(volume, "holds", Test.EQ, health.BLANK), fact(volume, "mounted", wanted=False),
+    blank = All((fact(volume, "holds", Test.EQ, health.BLANK), fact(volume, "mounted", desired=False),
                  fact(volume, "same_as", Test.EQ, ())))
     return Step(
         f"san: make the file system of {volume.name}", On.FIRST,
@@ -45,7 +45,7 @@ def _make(volume: SharedVolume, nodes: tuple[str, ...], needs: tuple[str, ...]) 
 def _record(volume: SharedVolume, nodes: tuple[str, ...], needs: tuple[str, ...]) -> Step:
     own = OwnFileSystem(volume, nodes)
     # A lost path is for verify to report. It must not block changes to a node that has its record.
-    path_lost = All((fact(volume, "recorded", Test.NE, ""), fact(volume, "readable", wanted=False)))
+    path_lost = All((fact(volume, "recorded", Test.NE, ""), fact(volume, "readable", desired=False)))
     return Step(
         volume.ready, On.EACH, dict.fromkeys(nodes, _script("record", volume, SEEN_S)),
         why="Pacemaker gets a volume only when every node sees the expected file system",

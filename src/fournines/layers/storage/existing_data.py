@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from fournines.blueprint.predicate import Judgement
+from fournines.blueprint.predicate import Evaluation
 from fournines.blueprint.snapshot import Snapshot
 from fournines.blueprint.volumes import DEVICES, MirroredVolume
 from fournines.layers.storage.health import Device
@@ -47,16 +47,16 @@ class NothingOverwritten:
     volume: MirroredVolume
     nodes: tuple[str, ...]
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         seen = {each: side_of(snapshot, each, self.volume.name) for each in self.nodes}
         sides = {each: side for each, side in seen.items() if isinstance(side, Device)}
         consulted = tuple((each, f"{DEVICES}.{self.volume.name}.data",
                            sides[each].data if each in sides else str(side)) for each, side in seen.items())
         if len(sides) < len(seen):
-            return Judgement(None, "; ".join(f"{each}: {side}" for each, side in seen.items()
-                                             if each not in sides), consulted)
+            return Evaluation(None, "; ".join(f"{each}: {side}" for each, side in seen.items()
+                                              if each not in sides), consulted)
         problem = objection(self.volume, sides)
-        return Judgement(not problem, problem or str(self), consulted)
+        return Evaluation(not problem, problem or str(self), consulted)
 
     def __str__(self) -> str:
         return f"synchronising {self.volume.name} overwrites no data"

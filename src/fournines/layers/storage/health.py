@@ -103,9 +103,9 @@ def resync(nodes: tuple[str, ...]) -> Meter:
     return Meter.counting(Probe("storage.out of sync", probes(nodes)[0].requests, mib_left), "MiB")
 
 
-def fact(volume: MirroredVolume, field: str, test: Test = Test.EQ, wanted: object = True) -> Fact:
+def fact(volume: MirroredVolume, field: str, test: Test = Test.EQ, desired: object = True) -> Fact:
     """A fact about the node's replica."""
-    return Fact(DEVICES, f"{volume.name}.{field}", test, wanted)
+    return Fact(DEVICES, f"{volume.name}.{field}", test, desired)
 
 
 def talking(volume: MirroredVolume) -> Predicate:
@@ -116,9 +116,9 @@ def talking(volume: MirroredVolume) -> Predicate:
 def effective(volume: MirroredVolume, settings: Mapping[str, str]) -> Predicate:
     """The running volume has these settings. One that is down reads them when it comes up. A diskless one is
     skipped, because adjusting it would attach the failed disk."""
-    wanted = (fact(volume, f"settings.{keyword}", Test.EQ, value) for keyword, value in settings.items())
+    desired = (fact(volume, f"settings.{keyword}", Test.EQ, value) for keyword, value in settings.items())
     return Either((fact(volume, "connection", Test.EQ, ""), fact(volume, "disk", Test.EQ, DISKLESS),
-                   All((fact(volume, "settings", Test.NE, {}), *wanted))))
+                   All((fact(volume, "settings", Test.NE, {}), *desired))))
 
 
 def used(volume: MirroredVolume, nodes: tuple[str, ...]) -> Predicate:

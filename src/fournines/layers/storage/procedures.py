@@ -67,7 +67,7 @@ def _volume(volume: MirroredVolume, nodes: tuple[str, ...]) -> tuple[Step, ...]:
         f"storage: connect {name}", f"storage: take both sides of {name} for equal",
         f"storage: fill {name} from one side")
     safe, is_used = NothingOverwritten(volume, nodes), health.used(volume, nodes)
-    new = All((safe, OnEvery(nodes, All((fact(volume, "used", wanted=False), health.talking(volume),
+    new = All((safe, OnEvery(nodes, All((fact(volume, "used", desired=False), health.talking(volume),
                                          fact(volume, "disk", Test.EQ, "Inconsistent"))))))
     once = "the first synchronisation needs two new, connected replicas: bring both nodes up"
     keep_or_clear = (f"no disk was changed. See what {disk} holds (wipefs {disk}). To keep an XFS file "

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 
 from fournines.blueprint.operation import Work
-from fournines.blueprint.predicate import Judgement, OnEvery
+from fournines.blueprint.predicate import Evaluation, OnEvery
 from fournines.blueprint.requests import NODE_PYTHON, Run
 from fournines.blueprint.snapshot import Absent, Gone, Snapshot
 from fournines.blueprint.steps import Gate, On, Step
@@ -59,17 +59,17 @@ class OneHistory:
     volume: str
     nodes: tuple[str, ...]
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         sides = {each: side_of(snapshot, each, self.volume) for each in self.nodes}
         consulted = tuple((each, f"{DEVICES}.{self.volume}", str(side)) for each, side in sides.items())
         known = {each: side for each, side in sides.items() if isinstance(side, Device)}
         if len(known) < len(sides):
             silent = (f"{each}: {side}" for each, side in sides.items() if each not in known)
-            return Judgement(None, "; ".join(silent), consulted)
+            return Evaluation(None, "; ".join(silent), consulted)
         one, other = known.values()
         told = relation(one, other)
         seen = "; ".join(f"{each} has {identifiers(side)}" for each, side in known.items())
-        return Judgement(told in (Relation.SAME, Relation.AHEAD), f"{told.value}: {seen}", consulted)
+        return Evaluation(told in (Relation.SAME, Relation.AHEAD), f"{told.value}: {seen}", consulted)
 
     def __str__(self) -> str:
         return f"the replicas of {self.volume} on {' and '.join(self.nodes)} have no split-brain"

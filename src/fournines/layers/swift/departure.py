@@ -46,6 +46,6 @@ def prepare(site: Site, departure: Departure) -> Work:
                       "remove one node or rack at a time, or put them back in the file with weight 0 first"),
             *(Invariant(f"{name} has handed all of Swift's data over",
                         Either((Not(OnAny(controllers, Fact(SHARE, "nodes", Test.HAS, name))),
-                                OnAny((name,), Fact(LEFT, "partitions", wanted=0)))),
+                                OnAny((name,), Fact(LEFT, "partitions", desired=0)))),
                         "wait for its replicators; see journalctl -u 'swift-*-replicator' there")
               for name in running)))

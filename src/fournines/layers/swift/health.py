@@ -10,7 +10,7 @@ from typing import TypeVar
 
 from fournines.blueprint.boot_disabled import BootDisabled
 from fournines.blueprint.contribution import Invariant, Members
-from fournines.blueprint.predicate import Agree, All, Fact, Judgement, OnEvery, Predicate, Test
+from fournines.blueprint.predicate import Agree, All, Evaluation, Fact, OnEvery, Predicate, Test
 from fournines.blueprint.requests import NODE_PYTHON, HttpGet, JsonValue, Run, TcpConnect, UnitFacts
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
 from fournines.cluster.topology import Node
@@ -25,7 +25,7 @@ RINGS, DEVICES, HANDOFFS = "swift.rings", "swift.devices", "swift.handoffs"
 DAEMONS, RSYNC, OWNER = "swift.daemons", "swift.rsync", "swift.owner"
 RSYNC_ANSWERS = Fact(RSYNC)
 PREPARED = Fact(DEVICES, "prepared", reason="problem")
-NO_HANDOFFS = Fact(HANDOFFS, "partitions", wanted=0)
+NO_HANDOFFS = Fact(HANDOFFS, "partitions", desired=0)
 NO_RINGS, FOREIGN = "no rings", "rings that Fournines did not build"
 _DAEMON_UNITS = tuple(unit for kind in SERVER_PORTS for unit in artifacts.daemon_units(kind))
 
@@ -118,7 +118,7 @@ def no_other_cluster(site: Site) -> Predicate:
     lines = (line for line in artifacts.swift_conf(site).content.splitlines(keepends=True)
              if line.startswith(b"swift_hash_path"))
     ours = f"rings for hash {hashlib.sha256(b''.join(lines)).hexdigest()[:8]}"
-    return Fact(OWNER, test=Test.IN, wanted=(NO_RINGS, ours))
+    return Fact(OWNER, test=Test.IN, desired=(NO_RINGS, ours))
 
 
 def unused_units(swift: Topology) -> BootDisabled:
@@ -154,12 +154,12 @@ def probes(site: Site, swift: Topology) -> tuple[Probe, ...]:
 
 def answers(kind: str) -> Predicate:
     """The account, container or object server passes its health check."""
-    return Fact(f"swift.{kind}", wanted=200)
+    return Fact(f"swift.{kind}", desired=200)
 
 
 def runs(unit: str) -> Predicate:
     """A background daemon is active."""
-    return Fact(DAEMONS, test=Test.HAS, wanted=unit)
+    return Fact(DAEMONS, test=Test.HAS, desired=unit)
 
 
 @dataclass(frozen=True, slots=True)
@@ -168,18 +168,18 @@ class HasNewestRings:
 
     controllers: tuple[str, ...]
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         seen = {name: snapshot.value(name, RINGS) for name in (node, *self.controllers)}
         consulted = tuple((name, RINGS, str(value)) for name, value in seen.items())
         known = {name: value for name, value in seen.items() if isinstance(value, Rings)}
         if silent := next((name for name in seen if name not in known), ""):
-            return Judgement(None, f"{silent}: {RINGS}: {seen[silent]}", consulted)
+            return Evaluation(None, f"{silent}: {RINGS}: {seen[silent]}", consulted)
         own, newest = known[node], max(each.generation for each in known.values())
         if own.generation < newest:
-            return Judgement(False, f"{node}: has ring generation {own.generation} of {newest}", consulted)
+            return Evaluation(False, f"{node}: has ring generation {own.generation} of {newest}", consulted)
         if own.generation and not own.installed:
-            return Judgement(False, f"{node}: a ring or builder in /etc/swift was changed", consulted)
-        return Judgement(True, f"{node}: {self}", consulted)
+            return Evaluation(False, f"{node}: a ring or builder in /etc/swift was changed", consulted)
+        return Evaluation(True, f"{node}: {self}", consulted)
 
     def __str__(self) -> str:
         return "the newest rings are installed"
@@ -195,7 +195,7 @@ def members(swift: Topology) -> Members:
 def invariants(swift: Topology) -> tuple[Invariant, ...]:
     """What ``verify`` checks. Data that are still moving are only a warning."""
     nodes, storage = names(swift.nodes), names(swift.storage)
-    current = All((Fact(RINGS, "layout", wanted=swift.layout_digest), Fact(RINGS, "installed")))
+    current = All((Fact(RINGS, "layout", desired=swift.layout_digest), Fact(RINGS, "installed")))
     return (
         Invariant("every Swift device is mounted", OnEvery(storage, PREPARED),
                   "replace a failed device or remove it from the cluster file; then: fournines apply"),

@@ -68,12 +68,12 @@ def ring_steps(swift: Topology, python: tuple[str, ...] = NODE_PYTHON) -> tuple[
     it would move nearly all data. So one controller changes them, and every node keeps a copy."""
     nodes, controllers, storage = names(swift.nodes), names(swift.controllers), names(swift.storage)
     newest, replicated = health.HasNewestRings(controllers), OnEvery(storage, health.NO_HANDOFFS)
-    has_layout = Fact(RINGS, "layout", wanted=swift.layout_digest)
+    has_layout = Fact(RINGS, "layout", desired=swift.layout_digest)
     final = All((OnEvery(controllers, has_layout),
                  Not(All((OnAny(controllers, Fact(RINGS, "may_rebalance")), replicated)))))
     # Handoffs for a dead device stay until it has left the rings, so its removal cannot wait for them.
     may_build = Either((
-        All((Fact(RINGS, "generation", wanted=0), OnEvery(storage, Fact(DEVICES, "empty")))),
+        All((Fact(RINGS, "generation", desired=0), OnEvery(storage, Fact(DEVICES, "empty")))),
         All((Fact(RINGS, "generation", Test.GE, 1), Either((replicated, Fact(RINGS, "losing_devices")))))))
     sources = tuple(f"{node.management}:{RSYNC_PORT}" for node in swift.controllers)
     fetch = {node.name: (Run((*python, artifacts.RINGS_SCRIPT, "fetch", str(node.management), *sources),

@@ -75,7 +75,7 @@ def read_file(batch: Batch, path: str, max_bytes: int) -> Facts | None:
 
 
 def read_tree(batch: Batch, paths: list[str], pattern: str, most_bytes: int, most_files: int) -> Facts:
-    wanted = re.compile(pattern)
+    desired = re.compile(pattern)
     files: Facts = {}
     unread: Facts = {}
     left = most_bytes
@@ -89,7 +89,7 @@ def read_tree(batch: Batch, paths: list[str], pattern: str, most_bytes: int, mos
             inner.sort()
             for name in sorted(names):
                 path = os.path.join(directory, name)
-                if not wanted.fullmatch(path):
+                if not desired.fullmatch(path):
                     continue
                 try:
                     seen = os.stat(path)

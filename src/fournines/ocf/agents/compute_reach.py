@@ -7,7 +7,7 @@ import os
 from fournines.ocf.agent import ERR_INSTALLED, NOT_RUNNING, Agent, Failure, is_probe, note, run
 from fournines.ocf.memory import place
 
-GUARD = "/usr/sbin/fence_compute_guard"
+CONDITION = "/usr/sbin/fence_compute_guard"
 
 
 class ComputeReach(Agent):
@@ -19,8 +19,8 @@ class ComputeReach(Agent):
     start_s, stop_s, monitor_s, interval_s = 60, 60, 60, 2
 
     def validate(self) -> None:
-        if not os.access(GUARD, os.X_OK):
-            raise Failure(ERR_INSTALLED, f"{GUARD} is missing")
+        if not os.access(CONDITION, os.X_OK):
+            raise Failure(ERR_INSTALLED, f"{CONDITION} is missing")
 
     def start(self) -> None:
         os.makedirs(os.path.dirname(self._started), exist_ok=True)
@@ -34,7 +34,7 @@ class ComputeReach(Agent):
         """A failed answer is tried again. A restart would not help, and would leave this member unheard."""
         if not os.path.exists(self._started):
             raise Failure(NOT_RUNNING, "it was not started on this node")
-        if not is_probe() and run(GUARD, "answer", os.environ.get("OCF_RESKEY_CRM_meta_on_node", "")):
+        if not is_probe() and run(CONDITION, "answer", os.environ.get("OCF_RESKEY_CRM_meta_on_node", "")):
             note("cannot tell which computes this member reaches")
 
     @property

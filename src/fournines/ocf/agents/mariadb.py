@@ -31,7 +31,7 @@ class MariaDb(DataAgent):
         self.seconds("answer_within")
         super().validate()
 
-    def well(self, running: dict[str, list[Process]]) -> None:
+    def check_health(self, running: dict[str, list[Process]]) -> None:
         try:
             sql.ask(self.value("socket"), QUESTION, self.seconds("answer_within"))
         except sql.NoAnswer as problem:

@@ -42,8 +42,8 @@ class NeutronMetadataAgent(NetworkAgent):
     def movements(self, processes: list[Process]) -> dict[str, int]:
         return super().movements(processes[:1])
 
-    def well(self, running: dict[str, list[Process]]) -> None:
-        super().well(running)
+    def check_health(self, running: dict[str, list[Process]]) -> None:
+        super().check_health(running)
         try:
             answer = web.ask("http://metadata/", PATIENCE_S, headers=FORGED, through=self.socket)
         except NoAnswer as problem:

@@ -25,9 +25,9 @@ class NeutronServer(ApiAgent, ReportingAgent):
     bind = ("bind_host", "bind_port")
     synthetic_path = "/v2.0/networks?limit=1&fields=id"
 
-    def well(self, running: dict[str, list[Process]]) -> None:
-        ApiAgent.well(self, running)
-        ReportingAgent.well(self, _rpc(running))
+    def check_health(self, running: dict[str, list[Process]]) -> None:
+        ApiAgent.check_health(self, running)
+        ReportingAgent.check_health(self, _rpc(running))
 
     def serving(self, running: dict[str, list[Process]]) -> bool:
         return ReportingAgent.serving(self, _rpc(running))

@@ -30,7 +30,7 @@ class RabbitMq(DataAgent):
         self.seconds("answer_within")
         super().validate()
 
-    def well(self, running: dict[str, list[Process]]) -> None:
+    def check_health(self, running: dict[str, list[Process]]) -> None:
         place = (self.value("address"), int(self.value("port")))
         within_s = self.seconds("answer_within")
         if not dependencies.broker_answers([place], within_s):

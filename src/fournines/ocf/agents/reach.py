@@ -55,7 +55,7 @@ class Reach(Agent):
     def start(self) -> None:
         os.makedirs(os.path.dirname(self._note), exist_ok=True)
         open(self._note, "w", encoding="utf-8").close()
-        self._look("--update-both")
+        self._probe("--update-both")
 
     def stop(self) -> None:
         if os.path.exists(self._note):
@@ -65,13 +65,13 @@ class Reach(Agent):
     def monitor(self) -> None:
         if not os.path.exists(self._note):
             raise Failure(NOT_RUNNING, "it was not started on this node")
-        self._look("--update")
+        self._probe("--update")
 
     @property
     def _note(self) -> str:
         return place(self.name, "started")
 
-    def _look(self, how: str) -> None:
+    def _probe(self, how: str) -> None:
         found = answering(self.value("host_list").split(), int(self.seconds("enough")),
                           self.seconds("timeout"))
         self._tell(f"{how}={found}")

@@ -65,7 +65,7 @@ class Metrics(Collector):
             yield from self._storage(poll.status)
 
     def _invariants(self, checked: Sequence[Checked]) -> Iterator[Metric]:
-        truths = [((item.invariant.name, item.invariant.severity.value), item.judgement.truth)
+        truths = [((item.invariant.name, item.invariant.severity.value), item.evaluation.truth)
                   for item in checked]
         yield self._gauge("invariant_holds", "1 if the invariant holds, 0 if it fails or is unknown.",
                           ("invariant", "severity"), ((labels, truth is True) for labels, truth in truths))

@@ -30,7 +30,7 @@ def result(status: Status, checked: Sequence[Checked], duration_s: float) -> tup
     """
     warns = any(item.finding is not None and item.finding.severity is Severity.WARNING for item in checked)
     state = State.CRITICAL if exit_code(checked) else State.WARNING if warns else State.OK
-    truths = [item.judgement.truth for item in checked]
+    truths = [item.evaluation.truth for item in checked]
     data = [f"{label}={truths.count(truth)};;;0;{len(checked)}"
             for label, truth in (("holding", True), ("failing", False), ("unknown", None))]
     data.append(f"unreachable={len(status.gone)};;;0;{len(status.nodes)}")

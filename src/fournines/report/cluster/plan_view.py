@@ -56,7 +56,7 @@ def show_step(console: Console, step: PlannedStep, *, raw: bool = False) -> None
 def _as_shown(action: Action, *, raw: bool) -> Action:
     if raw or (words := action.words) is None:
         return replace(action, words=None)
-    return replace(action, reason=words.reason, guard=words.guard, gate=words.gate, words=None)
+    return replace(action, reason=words.reason, precondition=words.precondition, gate=words.gate, words=None)
 
 
 def _merged(actions: Sequence[Action]) -> Sequence[Action]:
@@ -67,7 +67,7 @@ def _merged(actions: Sequence[Action]) -> Sequence[Action]:
     for action in actions:
         own = f"{action.node}: "
         key = replace(action, node="", reason=action.reason.replace(own, ""),
-                      guard=action.guard.replace(own, ""))
+                      precondition=action.precondition.replace(own, ""))
         nodes.setdefault(key, []).append(action.node)
     return [replace(action, node=name_list(names)) for action, names in nodes.items()]
 
@@ -76,8 +76,8 @@ def _show_action(console: Console, action: Action, *, brief: bool) -> None:
     """With ``brief``, omit the requests, which an earlier node has too."""
     reason = action.reason.removeprefix(f"{action.node}: ")
     _indented(console, line((f"{action.node}  ", STRONG), reason), 4)
-    if action.guard:
-        _indented(console, line(("only if: ", DOUBTFUL), action.guard), 8)
+    if action.precondition:
+        _indented(console, line(("only if: ", DOUBTFUL), action.precondition), 8)
     if brief:
         _indented(console, line(("the same as above", QUIET)), 8)
     else:

@@ -45,11 +45,11 @@ def show_checked(console: Console, checked: Sequence[Checked]) -> None:
     """Print every invariant with its result, and the reason and remedy for those that do not hold."""
     marks = {True: ("holds    ", GOOD), False: ("fails    ", BAD), None: ("unknown  ", DOUBTFUL)}
     for item in checked:
-        console.print(line(marks[item.judgement.truth], item.invariant.name))
+        console.print(line(marks[item.evaluation.truth], item.invariant.name))
         if item.finding is not None:
-            console.print(line((f"         {item.judgement.because}", QUIET)))
+            console.print(line((f"         {item.evaluation.because}", QUIET)))
             console.print(line("         hint: ", item.remedy))
-    held = sum(item.judgement.truth is True for item in checked)
+    held = sum(item.evaluation.truth is True for item in checked)
     console.print(f"{held} of {count(len(checked), 'invariant')} hold")
 
 

@@ -29,7 +29,7 @@ class Change:
 
 
 @dataclass(frozen=True, slots=True)
-class JudgedAgain:
+class Reevaluation:
     """A run's stored result and its new one."""
 
     then: Result | None
@@ -84,7 +84,7 @@ def _of_findings(then: Sequence[Finding], now: Sequence[Finding]) -> Iterator[Ch
                          finding.detail)
 
 
-def show_judged_again(console: Console, found: JudgedAgain) -> None:
+def show_reevaluation(console: Console, found: Reevaluation) -> None:
     """The old and the new verdict, then the differences."""
     truth = found.now.verdict.truth
     was = "no verdict" if found.then is None else TARGET_VERDICT[found.then.verdict.truth]

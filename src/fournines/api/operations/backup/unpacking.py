@@ -61,7 +61,7 @@ def unpacked_for_preview(archive: Archive, file: Path, on_notice: Notify = ignor
 
 def _write_cluster_file(archive: Archive, file: Path, on_notice: Notify) -> None:
     """It is written last, so that an interrupted run starts again."""
-    header, wanted = archive.header, {}
+    header, desired = archive.header, {}
     for written, member in header.named_files.items():
         path = file.parent / written
         if not path.exists() and not is_below(written):
@@ -70,8 +70,8 @@ def _write_cluster_file(archive: Archive, file: Path, on_notice: Notify) -> None
         if path.exists():
             on_notice(f"keeping the existing {path}")
         else:
-            wanted[path] = archive.files[member]
-    for path, content in (*wanted.items(), (file, archive.files[header.cluster_file])):
+            desired[path] = archive.files[member]
+    for path, content in (*desired.items(), (file, archive.files[header.cluster_file])):
         _write(path, content, on_notice)
 
 

@@ -44,17 +44,17 @@ class ArpWorkload:
             link = await self._link()
         except (OSError, ValueError) as problem:
             return Reply(Outcome.UNKNOWN, None, f"cannot send: {type(problem).__name__}")
-        wanted = socket.inet_aton(self.host)
+        desired = socket.inet_aton(self.host)
         mine = link.getsockname()[4]
         loop = asyncio.get_running_loop()
         responders: set[str] = set()
         try:
             link.send(_BROADCAST + mine + struct.pack("!H", ETH_P_ARP) + _ARP.pack(
-                1, 0x0800, 6, 4, REQUEST, mine, b"\0" * 4, b"\0" * 6, wanted))   # an ARP probe (RFC 5227)
+                1, 0x0800, 6, 4, REQUEST, mine, b"\0" * 4, b"\0" * 6, desired))   # an ARP probe (RFC 5227)
             async with asyncio.timeout(LISTEN_S):
                 while True:
                     frame = await loop.sock_recv(link, 2048)
-                    if responder := _responder(frame, wanted):
+                    if responder := _responder(frame, desired):
                         responders.add(responder)
         except TimeoutError:
             pass
@@ -75,12 +75,12 @@ class ArpWorkload:
         return self._kept
 
 
-def _responder(frame: bytes, wanted: bytes) -> str:
-    """The MAC address in an ARP reply for ``wanted``. Empty for any other frame."""
+def _responder(frame: bytes, desired: bytes) -> str:
+    """The MAC address in an ARP reply for ``desired``. Empty for any other frame."""
     if len(frame) < _HEADER + _ARP.size:
         return ""
     *_, operation, hardware, protocol, _, _ = _ARP.unpack_from(frame, _HEADER)
-    return hardware.hex(":") if operation == REPLY and protocol == wanted else ""
+    return hardware.hex(":") if operation == REPLY and protocol == desired else ""
 
 
 def _open(host: str) -> socket.socket:

@@ -24,7 +24,7 @@ def client(ca: str = "") -> httpx.AsyncClient:
                              limits=httpx.Limits(max_connections=None, max_keepalive_connections=20))
 
 
-async def ask(web: httpx.AsyncClient, method: str, url: str, wanted: int, *, body: object = None,
+async def ask(web: httpx.AsyncClient, method: str, url: str, desired: int, *, body: object = None,
               headers: Mapping[str, str] | None = None) -> Reply:
     """One request. Its status decides the outcome."""
     sent_s = time.monotonic()
@@ -32,7 +32,7 @@ async def ask(web: httpx.AsyncClient, method: str, url: str, wanted: int, *, bod
         answer = await web.request(method, url, json=body, headers=dict(headers or {}))
     except httpx.HTTPError as problem:
         return unanswered(problem, sent_s)
-    outcome = of_http_status(answer.status_code, wanted)
+    outcome = of_http_status(answer.status_code, desired)
     return Reply(outcome, sent_s, "" if outcome is Outcome.OK else f"status {answer.status_code}")
 
 

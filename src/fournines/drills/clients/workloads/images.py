@@ -140,5 +140,5 @@ class ImageWorkload:
                                        headers={"X-Auth-Token": self._token, **(headers or {})})
 
 
-def _refused(answer: httpx.Response, wanted: int, sent_s: float) -> Reply:
-    return Reply(of_http_status(answer.status_code, wanted), sent_s, f"status {answer.status_code}")
+def _refused(answer: httpx.Response, desired: int, sent_s: float) -> Reply:
+    return Reply(of_http_status(answer.status_code, desired), sent_s, f"status {answer.status_code}")

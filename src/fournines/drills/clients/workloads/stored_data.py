@@ -24,7 +24,7 @@ def content_of(run: str, value: str) -> bytes:
     return hashlib.shake_128(f"{run} {value}".encode()).digest(SIZE)
 
 
-async def read_at_once(download: Awaitable[httpx.Response], wanted: bytes, sent_s: float) -> Reply:
+async def read_at_once(download: Awaitable[httpx.Response], desired: bytes, sent_s: float) -> Reply:
     """The reply for an acknowledged upload. It stays acknowledged even if its download fails."""
     try:
         got = await download
@@ -33,10 +33,10 @@ async def read_at_once(download: Awaitable[httpx.Response], wanted: bytes, sent_
     if got.status_code != DOWNLOADED:
         unread = Reply(Outcome.OK, sent_s, f"status {got.status_code}")
         return replace(unread, result=NOT_AT_ONCE) if got.status_code in NOTHING_THERE else unread
-    return Reply(Outcome.OK, sent_s, result="same" if got.content == wanted else OTHER_BYTES)
+    return Reply(Outcome.OK, sent_s, result="same" if got.content == desired else OTHER_BYTES)
 
 
-async def final_state(download: Awaitable[httpx.Response], wanted: bytes, missing: int) -> ImageState:
+async def final_state(download: Awaitable[httpx.Response], desired: bytes, missing: int) -> ImageState:
     """What a download at the drill's end shows. ``missing`` is the status that proves the data absent."""
     try:
         got = await download
@@ -44,4 +44,4 @@ async def final_state(download: Awaitable[httpx.Response], wanted: bytes, missin
         return ImageState.UNREAD
     if got.status_code != DOWNLOADED:
         return ImageState.MISSING if got.status_code == missing else ImageState.UNREAD
-    return ImageState.GOOD if got.content == wanted else ImageState.CORRUPT
+    return ImageState.GOOD if got.content == desired else ImageState.CORRUPT

@@ -29,7 +29,7 @@ def _requests(site: Site, service: ApiService, records: ApiRecords, command: str
     """Each controller uses its own member."""
     path = service.endpoint.path if service.endpoint else ""
     return {node.name: Run((*NODE_PYTHON, SCRIPT, command, records.kind), timeout_s=timeout_s,
-                           stdin=json.dumps({"login": cloud.login(site, node), "wanted": records.wanted,
+                           stdin=json.dumps({"login": cloud.login(site, node), "wanted": records.desired,
                                              "url": service.member_url(site, node) + path}))
             for node in site.cluster.controllers}
 
@@ -41,7 +41,7 @@ def contribute(site: Site) -> Contribution:
         for records in service.records(site):
             probe = Probe(f"api.missing {records.kind}", _requests(site, service, records, "missing", 60.0),
                           parse_missing, costly=True)
-            complete = FirstKnown(site.controllers, Fact(probe.name, wanted=()))
+            complete = FirstKnown(site.controllers, Fact(probe.name, desired=()))
             creating = _requests(site, service, records, "create", 600.0)
             probes.append(probe)
             steps.append(Step(records.step, On.FIRST, {node: (run,) for node, run in creating.items()},

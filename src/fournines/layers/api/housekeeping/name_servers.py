@@ -39,7 +39,7 @@ def contribute(site: Site) -> Contribution:
     if "ovn" not in cluster.layers or "neutron" not in settings.spec_of(cluster).services or not nodes:
         return Contribution()
     request = Run(("cat", "/etc/resolv.conf"), check=False)
-    routable = Fact(PROBE, wanted=())
+    routable = Fact(PROBE, desired=())
     return Contribution(
         checks=(precondition(CHECK, nodes, Either((routable, OnAny(site.controllers, Fact(CONFIGURED)))),
                              why="instances would get this node's loopback name server, and resolve nothing",

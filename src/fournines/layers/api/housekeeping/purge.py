@@ -67,6 +67,6 @@ def contribute(site: Site) -> Contribution:
             Invariant("the purge of deleted rows is scheduled", OnEvery(nodes, Fact(TIMER_ACTIVE)),
                       "fournines apply starts its timer", Severity.WARNING),
             Invariant("the last purge of deleted rows succeeded",
-                      OnEvery(nodes, Fact(RESULT, wanted="success")),
+                      OnEvery(nodes, Fact(RESULT, desired="success")),
                       f"read journalctl -u {UNIT} on that node, then run systemctl start {UNIT}",
                       Severity.WARNING)))

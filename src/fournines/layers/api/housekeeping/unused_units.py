@@ -15,7 +15,7 @@ from fournines.layers.retired_units import parse_running
 
 PROBE = "api.unused_proxies"
 _SERIAL_UNIT = "nova-serialproxy.service"
-_NONE = Fact(PROBE, wanted=())
+_NONE = Fact(PROBE, desired=())
 
 
 def _unused(cluster: Cluster) -> tuple[str, ...]:

@@ -44,11 +44,11 @@ def prepare(site: Site, departure: Departure) -> Work:
         return Work()
     servers = [Registry(f"api.instances on {name}", f"/v2.1/servers?all_tenants=1&host={name}", "servers",
                         ("id",)) for name in computes]
-    empty = OnAny(controllers.staying, All(tuple(Fact(each.probe, wanted=()) for each in servers)))
+    empty = OnAny(controllers.staying, All(tuple(Fact(each.probe, desired=()) for each in servers)))
     disable = controllers.step(
         f"api: disable {name_list(computes)} in Nova", "the scheduler must place no more instances there",
         partial(host_records.requests, site, "disable", hosts=computes),
-        done=Fact(_ENABLED.probe, wanted=()), healthy=health.healthy(keystone.SERVICE))
+        done=Fact(_ENABLED.probe, desired=()), healthy=health.healthy(keystone.SERVICE))
     again = Step(f"api: check again for instances on {name_list(computes)}", On.FIRST,
                  dict.fromkeys(controllers.staying, ()), "one may just have been scheduled", only_if=empty,
                  refusal=_MOVE, needs=(disable.name,))
@@ -70,7 +70,7 @@ def forget(site: Site, departure: Departure) -> Work:
         f"api: delete the records of {name_list(departure.names)}",
         "its services, agents and resource providers would be listed as down",
         partial(host_records.requests, site, "delete", hosts=departure.names),
-        done=All(tuple(Fact(probe.name, wanted=()) for probe in probes)),
+        done=All(tuple(Fact(probe.name, desired=()) for probe in probes)),
         healthy=health.healthy(keystone.SERVICE))
     return Work((step,), probes)
 

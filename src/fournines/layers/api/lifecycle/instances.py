@@ -66,8 +66,8 @@ def _step(site: Site, node: str, command: str, name: str, why: str, *, unless: P
                       refusal="Nova's API does not answer; see fournines verify"),))
 
 
-def _has(site: Site, field: str, wanted: object) -> Predicate:
-    return FirstKnown(site.controllers, Fact(HOST, field, wanted=wanted))
+def _has(site: Site, field: str, desired: object) -> Predicate:
+    return FirstKnown(site.controllers, Fact(HOST, field, desired=desired))
 
 
 def _probes(site: Site, node: str) -> tuple[Probe, ...]:

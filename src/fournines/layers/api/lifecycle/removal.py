@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from fournines.blueprint.operation import Work
-from fournines.blueprint.predicate import Judgement, OnAny
+from fournines.blueprint.predicate import Evaluation, OnAny
 from fournines.blueprint.snapshot import Snapshot
 from fournines.blueprint.steps import Gate, On, Step
 from fournines.cluster.topology import Cluster
@@ -26,15 +26,15 @@ class Unlisted:
 
     entries: tuple[tuple[str, str], ...]
 
-    def judge(self, snapshot: Snapshot, node: str) -> Judgement:
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         found = snapshot.value(node, records.FACTS)
         if not isinstance(found, health.Records):
-            return Judgement(None, f"{node}: {records.FACTS}: {found}", ((node, records.FACTS, str(found)),))
+            return Evaluation(None, f"{node}: {records.FACTS}: {found}", ((node, records.FACTS, str(found)),))
         left = ", ".join(kind for kind, region in self.entries if any(
             each.startswith(f"{kind} {interface} {region} ")
             for each in found.endpoints for interface in records.INTERFACES))
         because = f"the catalog has {left}" if left else str(self)
-        return Judgement(not left, f"{node}: {because}", ((node, f"{records.FACTS}.removed", because),))
+        return Evaluation(not left, f"{node}: {because}", ((node, f"{records.FACTS}.removed", because),))
 
     def __str__(self) -> str:
         return "the catalog has no removed service"

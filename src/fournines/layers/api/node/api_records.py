@@ -31,11 +31,11 @@ Differences = Iterator[tuple[str, Callable[[], object]]]
 """Each in words, with what removes it. The next pass finds those that this uncovers."""
 
 
-def volume_types(api: Api, wanted: list[Json]) -> Differences:
+def volume_types(api: Api, desired: list[Json]) -> Differences:
     """An existing type is the administrator's. An encrypted one gets its name last, so that no volume of
     that type is ever plain."""
     found = {each["name"]: each for each in api("GET", "/types?is_public=None")["volume_types"]}
-    for each in (each for each in wanted if each["name"] not in found):
+    for each in (each for each in desired if each["name"] not in found):
         name, encryption = each["name"], each.get("encryption")
         draft = f"{name} (incomplete)" if encryption else name
         path = f"/types/{found[draft]['id']}" if draft in found else ""
@@ -48,7 +48,7 @@ def volume_types(api: Api, wanted: list[Json]) -> Differences:
             yield name, partial(api, "PUT", path, {"volume_type": {"name": name}})
 
 
-def availability_zones(api: Api, wanted: dict[str, list[str]]) -> Differences:
+def availability_zones(api: Api, desired: dict[str, list[str]]) -> Differences:
     """A host leaves its former zone first, because it can be in only one."""
     ours = [each for each in api("GET", "/os-aggregates")["aggregates"]
             if each["name"] == f"fournines-{each['availability_zone']}"]
@@ -59,8 +59,8 @@ def availability_zones(api: Api, wanted: dict[str, list[str]]) -> Differences:
 
     for zone, aggregate in found.items():
         yield from ((f"{host} leaves {zone}", act("remove_host", zone, host))
-                    for host in aggregate["hosts"] if host not in wanted.get(zone, ()))
-    for zone, hosts in wanted.items():
+                    for host in aggregate["hosts"] if host not in desired.get(zone, ()))
+    for zone, hosts in desired.items():
         if zone not in found:
             body = {"name": f"fournines-{zone}", "availability_zone": zone}
             yield zone, partial(api, "POST", "/os-aggregates", {"aggregate": body})
@@ -77,7 +77,7 @@ def _create_domain(api: Api, name: str) -> Callable[[], object]:
     return partial(api, "POST", "/domains", {"domain": {"name": name, "description": OURS}})
 
 
-def ldap_domains(api: Api, wanted: dict[str, Json]) -> Differences:
+def ldap_domains(api: Api, desired: dict[str, Json]) -> Differences:
     """Keystone never shows the bind password, so a domain's description has a digest of its settings."""
     def configure(domain: Json, config: Json, description: str) -> None:
         if not (domain["description"] or "").startswith(OURS):
@@ -86,7 +86,7 @@ def ldap_domains(api: Api, wanted: dict[str, Json]) -> Differences:
         api("PUT", f"/domains/{domain['id']}/config", {"config": config})
         api("PATCH", f"/domains/{domain['id']}", {"domain": {"description": description}})
 
-    for name, config in wanted.items():
+    for name, config in desired.items():
         if (domain := _domain(api, name)) is None:
             yield name, _create_domain(api, name)
             continue
@@ -97,14 +97,14 @@ def ldap_domains(api: Api, wanted: dict[str, Json]) -> Differences:
             yield f"the settings of {name}", partial(configure, domain, config, description)
 
 
-def identity_provider(api: Api, wanted: Json) -> Differences:
+def identity_provider(api: Api, desired: Json) -> Differences:
     """Its domain, the provider, a mapping of the same name, and the protocol."""
-    name, base = wanted["name"], "/OS-FEDERATION"
-    provider, mapping = f"{base}/identity_providers/{name}", {"mapping": {"rules": wanted["rules"]}}
+    name, base = desired["name"], "/OS-FEDERATION"
+    provider, mapping = f"{base}/identity_providers/{name}", {"mapping": {"rules": desired["rules"]}}
     rules = {each["id"]: each["rules"] for each in api("GET", f"{base}/mappings")["mappings"]}
     if (domain := _domain(api, name)) is None:
         yield f"domain {name}", _create_domain(api, name)
-    elif rules.get(name) != wanted["rules"]:
+    elif rules.get(name) != desired["rules"]:
         yield f"mapping {name}", partial(api, "PATCH" if name in rules else "PUT", f"{base}/mappings/{name}",
                                          mapping)
     elif not api("GET", f"{base}/identity_providers?id={name}")["identity_providers"]:
@@ -115,14 +115,14 @@ def identity_provider(api: Api, wanted: Json) -> Differences:
                                          {"protocol": {"mapping_id": name}})
 
 
-def name_server_pool(api: Api, wanted: Json) -> Differences:
+def name_server_pool(api: Api, desired: Json) -> Differences:
     """The API cannot change a pool's servers. Its description has a digest of the file that can."""
     def update() -> None:
-        done = subprocess.run(wanted["command"], capture_output=True, text=True, check=False)
+        done = subprocess.run(desired["command"], capture_output=True, text=True, check=False)
         if done.returncode:
             raise Refusal(0, f"designate-manage failed: {(done.stdout + done.stderr)[-1500:]}")
 
-    if wanted["description"] not in (each["description"] for each in api("GET", "/v2/pools")["pools"]):
+    if desired["description"] not in (each["description"] for each in api("GET", "/v2/pools")["pools"]):
         yield "the pool of name servers", update
 
 

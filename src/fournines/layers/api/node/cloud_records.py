@@ -31,10 +31,10 @@ def collection(url: str, key: str, headers: dict[str, str]) -> Iterator[Json]:
 
 def listed(lists: Json, token: str, project: str) -> Json:
     """For each named list, one row of ``fields`` per item."""
-    return {name: [[item.get(field) for field in wanted["fields"]]
-                   for item in collection(wanted["url"].replace("{project}", project), wanted["key"],
-                                          {**wanted["headers"], "X-Auth-Token": token})]
-            for name, wanted in lists.items()}
+    return {name: [[item.get(field) for field in desired["fields"]]
+                   for item in collection(desired["url"].replace("{project}", project), desired["key"],
+                                          {**desired["headers"], "X-Auth-Token": token})]
+            for name, desired in lists.items()}
 
 
 def ensure_network(url: str, network: Json, subnet: Json, token: str) -> None:

@@ -140,14 +140,14 @@ class Store:
     def __init__(self, path: str, unit: str, answer_s: float) -> None:
         self._path, self._unit, self._answer_s = path, unit, answer_s
         self._thread = ThreadPoolExecutor(1)
-        self._look: Future[str] | None = None
+        self._check: Future[str] | None = None
 
     def trouble(self) -> str:
         """The result of ``trouble``, or a message if it times out."""
-        if self._look is None or self._look.done():
-            self._look = self._thread.submit(trouble, self._path, self._unit)
-        answered = wait([self._look], self._answer_s).done
-        return self._look.result() if answered else f"{self._path} does not answer"
+        if self._check is None or self._check.done():
+            self._check = self._thread.submit(trouble, self._path, self._unit)
+        answered = wait([self._check], self._answer_s).done
+        return self._check.result() if answered else f"{self._path} does not answer"
 
 
 class Account:

@@ -181,60 +181,60 @@ class Identity:
         """One request below the API's root."""
         return ask(method, self.url + path, body, {"X-Auth-Token": self.token})[0]
 
-    def ensure(self, kind: str, look: Mapping[str, str], wanted: Json) -> Json:
-        """Find the record of ``kind`` (plural) that matches ``look``. Create or update it to have ``wanted``.
+    def ensure(self, kind: str, lookup: Mapping[str, str], desired: Json) -> Json:
+        """Find the record of ``kind`` (plural) that has ``lookup``. Create or update it to have ``desired``.
         """
         one = "policy" if kind == "policies" else kind.removesuffix("s")
-        listed = self.ask("GET", f"/{kind}?{urllib.parse.urlencode(look)}")[kind]
+        listed = self.ask("GET", f"/{kind}?{urllib.parse.urlencode(lookup)}")[kind]
         if not listed:
-            return dict(self.ask("POST", f"/{kind}", {one: {**look, **wanted}})[one])
+            return dict(self.ask("POST", f"/{kind}", {one: {**lookup, **desired}})[one])
         found = dict(listed[0])
-        if any(found.get(key) != value for key, value in wanted.items()):
-            found = dict(self.ask("PATCH", f"/{kind}/{found['id']}", {one: wanted})[one])
+        if any(found.get(key) != value for key, value in desired.items()):
+            found = dict(self.ask("PATCH", f"/{kind}/{found['id']}", {one: desired})[one])
         return found
 
 
-def apply(wanted: Json) -> None:
-    """Create everything in ``wanted``. The mark comes last, because it means that all records exist."""
-    admin = wanted["admin"]
-    identity = Identity(wanted["url"], admin["user"], admin["password"], admin["project"])
-    roles = {name: identity.ensure("roles", {"name": name}, {})["id"] for name in wanted["roles"]}
+def apply(desired: Json) -> None:
+    """Create everything in ``desired``. The mark comes last, because it means that all records exist."""
+    admin = desired["admin"]
+    identity = Identity(desired["url"], admin["user"], admin["password"], admin["project"])
+    roles = {name: identity.ensure("roles", {"name": name}, {})["id"] for name in desired["roles"]}
     projects = {name: identity.ensure("projects", {"name": name, "domain_id": "default"},
-                                      {"enabled": True})["id"] for name in wanted["projects"]}
-    for user in wanted["users"]:
-        ensure_user(identity, wanted["url"], user, projects[user["project"]], roles[user["role"]])
-    for old, new in wanted.get("successors", {}).items():
+                                      {"enabled": True})["id"] for name in desired["projects"]}
+    for user in desired["users"]:
+        ensure_user(identity, desired["url"], user, projects[user["project"]], roles[user["role"]])
+    for old, new in desired.get("successors", {}).items():
         copy_access(identity, old, new)
-    for name in wanted.get("retired", ()):
+    for name in desired.get("retired", ()):
         retire_user(identity, name)
-    for domain in wanted.get("domains", ()):
+    for domain in desired.get("domains", ()):
         ensure_domain(identity, domain)
-    for service in wanted["services"]:
-        ensure_service(identity, service, wanted["region"])
-    identity.ask("PATCH", f"/projects/{projects['service']}", {"project": {"description": wanted["mark"]}})
+    for service in desired["services"]:
+        ensure_service(identity, service, desired["region"])
+    identity.ask("PATCH", f"/projects/{projects['service']}", {"project": {"description": desired["mark"]}})
 
 
-def apply_patiently(wanted: Json) -> None:
+def apply_patiently(desired: Json) -> None:
     """Run ``apply``, retrying the 5xx and connection errors that a failover of the VIP or the writer causes.
     """
     for pause_s in PAUSES_S:
         try:
-            return apply(wanted)
+            return apply(desired)
         except Refusal as refusal:
             if 0 < refusal.status < 500:
                 raise
             time.sleep(pause_s)
-    apply(wanted)
+    apply(desired)
 
 
 def ensure_user(identity: Identity, url: str, user: Json, project: str, role: str) -> None:
     """Ensure that the user is enabled and has its role. The password is set only if it does not work, because
     setting it revokes the user's tokens."""
-    look = {"name": user["name"], "domain_id": "default"}
-    listed = identity.ask("GET", f"/users?{urllib.parse.urlencode(look)}")["users"]
+    lookup = {"name": user["name"], "domain_id": "default"}
+    listed = identity.ask("GET", f"/users?{urllib.parse.urlencode(lookup)}")["users"]
     if not listed:
         found = identity.ask("POST", "/users", {"user": {
-            **look, "password": user["password"], "enabled": True}})["user"]
+            **lookup, "password": user["password"], "enabled": True}})["user"]
     else:
         found = listed[0]
         if not found["enabled"]:
@@ -265,8 +265,8 @@ def access(identity: Identity, user: str) -> set[str]:
 def copy_access(identity: Identity, old_name: str, new_name: str) -> None:
     """Give the new user exactly the roles and groups of the old one, which the operator may have changed."""
     old, new = user_id(identity, old_name), user_id(identity, new_name)
-    wanted, has = access(identity, old), access(identity, new)
-    for method, paths in (("PUT", wanted - has), ("DELETE", has - wanted)):
+    desired, has = access(identity, old), access(identity, new)
+    for method, paths in (("PUT", desired - has), ("DELETE", has - desired)):
         for path in sorted(paths):
             identity.ask(method, path.replace("{}", new))
 

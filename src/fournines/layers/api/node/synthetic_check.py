@@ -143,10 +143,10 @@ def staggered(tasks: Mapping[Key, Callable[[], Value]], timeout_s: float) -> dic
     return {key: results.get(key, Failure(f"no complete response within {timeout_s:g} s")) for key in tasks}
 
 
-def check(settings: Json, wanted: list[tuple[str, str]]) -> dict[tuple[str, str], Json]:
+def check(settings: Json, desired: list[tuple[str, str]]) -> dict[tuple[str, str], Json]:
     """The result for each (route, service). Keystone passes only if it also issues a token on that route."""
     requests, timeout_s = settings["requests"], settings["timeout_s"]
-    users = dict.fromkeys(requests[service]["user"] for _, service in wanted)
+    users = dict.fromkeys(requests[service]["user"] for _, service in desired)
     tokens = staggered({(route, user): partial(log_in, settings, route, user)
                         for user in users for route in settings["routes"]}, timeout_s)
 
@@ -165,7 +165,7 @@ def check(settings: Json, wanted: list[tuple[str, str]]) -> dict[tuple[str, str]
              {**asked["headers"], "X-Auth-Token": token.text}, timeout_s)
         return {"ok": True, "reason": "", "seconds": round(time.monotonic() - began, 3)}
 
-    results = staggered({key: partial(request, *key) for key in wanted}, timeout_s)
+    results = staggered({key: partial(request, *key) for key in desired}, timeout_s)
     return {key: {"ok": False, "reason": str(result), "seconds": 0.0}
             if isinstance(result, Failure) else result for key, result in results.items()}
 

@@ -19,10 +19,10 @@ from fournines.layers.layer import Site
 from fournines.layers.shipped_library import script
 
 UNIT, CFN_UNIT, ENGINE_UNIT = "heat-api.service", "heat-api-cfn.service", "heat-engine.service"
-GUARD_UNIT = "fournines-stack-guard.service"
+WATCHDOG_UNIT = "fournines-stack-guard.service"
 CONFIG = "/etc/heat/heat.conf"
 UWSGI, CFN_UWSGI = "/etc/heat/fournines-uwsgi.ini", "/etc/heat/fournines-cfn-uwsgi.ini"
-GUARD, GUARD_SETTINGS = "/usr/lib/fournines/stack_guard.py", "/etc/heat/fournines-stack-guard.json"
+WATCHDOG, WATCHDOG_SETTINGS = "/usr/lib/fournines/stack_guard.py", "/etc/heat/fournines-stack-guard.json"
 CFN_PASTE, CFN_FILTERS = "/etc/heat/fournines-cfn-paste.ini", "/usr/lib/fournines/heat"
 PORT, CFN_PORT = 8004, 8000
 IDENTITY_SECRET = oslo.identity_secret("heat")
@@ -49,16 +49,16 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
         NodeFile(CFN_UWSGI, uwsgi.emit(site, node, CFN_WSGI)),
         NodeFile(CFN_PASTE, ini.emit(_cfn_pipeline(site)).encode()),
         script("api", f"{CFN_FILTERS}/heat_ec2token.py", 0o644),
-        NodeFile(GUARD_SETTINGS, _guard_settings(site), 0o640, "root", "heat", secret=True),
-        script("api", GUARD),
+        NodeFile(WATCHDOG_SETTINGS, _watchdog_settings(site), 0o640, "root", "heat", secret=True),
+        script("api", WATCHDOG),
         units.unit_file(site, UNIT, "heat", "OpenStack Orchestration API", uwsgi.command(UWSGI, layout),
                         port=PORT),
         units.companion_file(site, CFN_UNIT, "heat", "OpenStack Orchestration CloudFormation API",
                              uwsgi.command(CFN_UWSGI, layout)),
         units.companion_file(site, ENGINE_UNIT, "heat", "OpenStack Orchestration engine",
                              (site.release.program("heat-engine"), f"--config-file={CONFIG}"), _ENGINE_STOP),
-        units.companion_file(site, GUARD_UNIT, "heat", "Fails the stacks of dead Heat engines",
-                             (GUARD, GUARD_SETTINGS)),
+        units.companion_file(site, WATCHDOG_UNIT, "heat", "Fails the stacks of dead Heat engines",
+                             (WATCHDOG, WATCHDOG_SETTINGS)),
     )
 
 
@@ -109,7 +109,7 @@ def _cfn_pipeline(site: Site) -> ini.Document:
     })
 
 
-def _guard_settings(site: Site) -> bytes:
+def _watchdog_settings(site: Site) -> bytes:
     """The arguments of ``pymysql.connect``."""
     account = SERVICE.sql_account
     login = site.login(account.user, account.secret)
@@ -122,7 +122,7 @@ def _guard_settings(site: Site) -> bytes:
 SERVICE = ApiService(
     name="heat", on_demand=True,
     unit=UNIT, agent="", port=PORT, config=CONFIG, files=files, wsgi=API_WSGI, needs_layers=("messaging",),
-    companions=(ENGINE_UNIT, CFN_UNIT, GUARD_UNIT),
+    companions=(ENGINE_UNIT, CFN_UNIT, WATCHDOG_UNIT),
     endpoint=Endpoint("orchestration", "OpenStack Orchestration", "/v1/%(project_id)s"),
     frontends=(Frontend("heat-cfn", CFN_UNIT, CFN_PORT, "/healthcheck", public=True, wsgi=CFN_WSGI,
                         endpoint=CFN_ENDPOINT),),

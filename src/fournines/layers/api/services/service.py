@@ -111,8 +111,8 @@ class ApiRecords:
     """Records that apply creates through a service's API, and that verify checks."""
 
     kind: str
-    """A key of ``KINDS`` in node/api_records.py, which describes ``wanted``."""
-    wanted: object
+    """A key of ``KINDS`` in node/api_records.py, which describes ``desired``."""
+    desired: object
     why: str
     needs: tuple[str, ...] = ()
     """The steps that must run first, besides the start of the API."""

@@ -34,7 +34,7 @@ def ask(host: str, port: int, command: str) -> dict[str, str]:
     raise ConnectionError(f"no complete answer to {command} from {host}")
 
 
-class Guard:
+class Watchdog:
     """Watches the memcached at ``address``. It queries the VIP only if the instance has been written since
     its last flush and not read since the last poll."""
 
@@ -65,10 +65,10 @@ class Guard:
 def main(arguments: list[str]) -> int:
     """Poll forever. An unresponsive memcached is the load balancer's concern."""
     address, vip, port = arguments
-    guard = Guard(address, vip, int(port))
+    watchdog = Watchdog(address, vip, int(port))
     while True:
         try:
-            in_use = guard.poll()
+            in_use = watchdog.poll()
         except OSError:
             in_use = ""
         if in_use:

@@ -119,11 +119,11 @@ def access_problems(grants: list[str]) -> Iterator[str]:
     by_user: dict[str, list[list[str]]] = {}
     for user, *rest in (grant.split(":") for grant in grants):
         by_user.setdefault(user, []).append(rest)
-    for user, wanted in by_user.items():
+    for user, desired in by_user.items():
         action = "connect"
         try:
             with connected(user) as cluster:
-                for pool, mode in wanted:
+                for pool, mode in desired:
                     action = f"{mode} pool {pool}"
                     with cluster.open_ioctx(pool) as objects, suppress(rados.ObjectNotFound):
                         (objects.remove_object if mode == "write" else objects.stat)(ABSENT_OBJECT)

@@ -89,14 +89,14 @@ def _move(spec: DatabaseSpec, volume: Volume, nodes: tuple[str, ...]) -> Step:
 def _accounts(site: Site) -> Step:
     """Create the accounts where MariaDB runs. Passwords go to standard input, and existing accounts are
     compared by digest."""
-    nodes, wanted = site.controllers, accounts(site)
+    nodes, desired = site.controllers, accounts(site)
     content = json.dumps({"accounts": [{"user": each.user, "host": each.host, "password": each.password,
-                                        "database": each.database} for each in wanted]})
-    as_wanted = All(tuple(Fact(ACCOUNTS_PROBE, f"digests.{each.user}", Test.EQ, each.digest)
-                          for each in wanted))
+                                        "database": each.database} for each in desired]})
+    as_desired = All(tuple(Fact(ACCOUNTS_PROBE, f"digests.{each.user}", Test.EQ, each.digest)
+                           for each in desired))
     apply = Run((*NODE_PYTHON, ACCOUNTS_SCRIPT, "apply"), stdin=content, timeout_s=60)
     return Step(ACCOUNTS, On.FIRST, {node: (apply,) for node in nodes},
                 why="every service gets its own database and an account that owns nothing else",
-                unless=as_wanted, only_if=Runs(MARIADB, nodes),
+                unless=as_desired, only_if=Runs(MARIADB, nodes),
                 refusal="the database is not running on any node: see crm_mon -1",
-                until=Gate(as_wanted, SEEN_S), needs=(LOAD_RESOURCES, RESTART))
+                until=Gate(as_desired, SEEN_S), needs=(LOAD_RESOURCES, RESTART))

@@ -169,8 +169,8 @@ def member_from(name: str, state: Mapping[str, object]) -> Member:
             in_step = status.get("wsrep_local_state") in {"2", "4"}  # Donor, Synced
             return Member(name, Phase.PRIMARY if in_step else Phase.JOINING,
                           cluster=str(status.get("wsrep_cluster_state_uuid", "")))
-        apart = status.get("wsrep_connected") == "OFF"
-        return Member(name, Phase.DISCONNECTED if apart else Phase.WITHOUT_QUORUM)
+        disconnected = status.get("wsrep_connected") == "OFF"
+        return Member(name, Phase.DISCONNECTED if disconnected else Phase.WITHOUT_QUORUM)
     if isinstance(waiting, Mapping):
         position = Position(str(waiting["uuid"]), int(str(waiting["seqno"])), bool(waiting["last"]),
                             bool(waiting.get("recorded", True)))
@@ -250,8 +250,8 @@ def own_databases(datadir: str, cluster: str = "") -> list[str]:
         recorded = position_in(state.read_text(encoding="utf-8", errors="replace"))
         if not is_foreign(recorded, cluster):
             return []
-    look = [sys.executable, str(Path(__file__).with_name("mysql_data.py")), "own", datadir]
-    done = subprocess.run(look, stdout=subprocess.PIPE, text=True, check=True, timeout=60)
+    command = [sys.executable, str(Path(__file__).with_name("mysql_data.py")), "own", datadir]
+    done = subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True, timeout=60)
     return [str(name) for name in json.loads(done.stdout)]
 
 
@@ -374,7 +374,7 @@ def done() -> None:
         Path(path).unlink(missing_ok=True)
 
 
-def guard(settings: Settings) -> None:
+def watchdog(settings: Settings) -> None:
     """Restart mariadbd once ``should_restart`` has held for ``guard_patience_s`` without a break."""
     since: float | None = None
     while True:
@@ -401,7 +401,7 @@ def main(arguments: Sequence[str]) -> None:
         case ["done"]:
             done()
         case ["guard"]:
-            guard(Settings.load())
+            watchdog(Settings.load())
         case _:
             raise SystemExit("usage: start | done | guard")
 

@@ -118,11 +118,11 @@ def system_statements(stored: Mapping[str, str], health: str, sst: tuple[str, st
     """SQL for the missing system accounts. The health account comes last, because other members join as soon
     as the endpoint responds, and then need the SST account."""
     user, password = sst
-    wanted = native_hash(password)
+    desired = native_hash(password)
     needed: list[tuple[str, tuple[str, ...]]] = []
-    if stored.get(user) != wanted:
-        needed = [("CREATE USER IF NOT EXISTS %s@'localhost' IDENTIFIED BY PASSWORD %s", (user, wanted)),
-                  ("ALTER USER %s@'localhost' IDENTIFIED BY PASSWORD %s", (user, wanted)),
+    if stored.get(user) != desired:
+        needed = [("CREATE USER IF NOT EXISTS %s@'localhost' IDENTIFIED BY PASSWORD %s", (user, desired)),
+                  ("ALTER USER %s@'localhost' IDENTIFIED BY PASSWORD %s", (user, desired)),
                   (f"GRANT {SST_PRIVILEGES} ON *.* TO %s@'localhost'", (user,))]
     if health not in stored:
         needed.append(("CREATE USER IF NOT EXISTS %s@'localhost' IDENTIFIED VIA unix_socket", (health,)))
@@ -189,7 +189,7 @@ def main(arguments: Sequence[str]) -> None:
             for statement, values in system_statements(stored, settings["account"], sst_login(sst_file)):
                 cursor.execute(statement, values)
         case ["apply"]:
-            apply(cursor, (Account(**wanted) for wanted in json.load(sys.stdin)["accounts"]))
+            apply(cursor, (Account(**desired) for desired in json.load(sys.stdin)["accounts"]))
         case ["drop", *users]:
             drop(cursor, users)
         case ["facts"]:

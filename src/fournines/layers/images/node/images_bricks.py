@@ -41,14 +41,14 @@ def address(brick: str) -> str:
     return brick.partition(":")[0]
 
 
-def add(volume: str, wanted: list[str]) -> None:
+def add(volume: str, desired: list[str]) -> None:
     """``force`` allows a brick on the root file system."""
     present = bricks(volume)
-    if others := [brick for brick in present if address(brick) not in map(address, wanted)]:
+    if others := [brick for brick in present if address(brick) not in map(address, desired)]:
         sys.exit(f"the volume has the brick {others[0]}, which is not on one of the first three controllers: "
                  "restore their order and addresses in the cluster file")
-    if missing := [brick for brick in wanted if address(brick) not in map(address, present)]:
-        gluster("volume", "add-brick", volume, "replica", str(len(wanted)), *missing, "force")
+    if missing := [brick for brick in desired if address(brick) not in map(address, present)]:
+        gluster("volume", "add-brick", volume, "replica", str(len(desired)), *missing, "force")
 
 
 def keep(volume: str, addresses: list[str]) -> None:

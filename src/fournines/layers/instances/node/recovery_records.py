@@ -84,13 +84,13 @@ class Records:
                 "name": SEGMENT, "service_type": "compute", "recovery_method": "auto",
                 "description": "The computes of the cluster file"}})
             del self._segment
-        hosts, services, wanted = self._hosts(), self._services(), self._settings["computes"]
-        for name in wanted:
+        hosts, services, desired = self._hosts(), self._services(), self._settings["computes"]
+        for name in desired:
             if name in services and name not in hosts:
                 self._masakari("POST", self._segment,
                                {"host": {"name": name, "type": "compute", "control_attributes": "pacemaker"}})
         for name, host in hosts.items():
-            if name not in wanted:
+            if name not in desired:
                 self._masakari("DELETE", f"{self._segment}/{host['uuid']}")
 
     def report(self, *fenced: str) -> None:

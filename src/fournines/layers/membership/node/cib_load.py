@@ -37,18 +37,18 @@ ATTEMPTS, PAUSE_S = 20, 0.5
 def main() -> int:
     if sys.argv[1:] == ["release"]:
         return release()
-    wanted = {name: read(text) for name, text in json.load(sys.stdin).items()}
+    desired = {name: read(text) for name, text in json.load(sys.stdin).items()}
     if sys.argv[1:] == ["compare"]:
-        print(json.dumps(compare(wanted)))
+        print(json.dumps(compare(desired)))
         return 0
-    return load(wanted, sys.argv[2])
+    return load(desired, sys.argv[2])
 
 
-def compare(wanted: dict[str, Element]) -> dict[str, object]:
+def compare(desired: dict[str, Element]) -> dict[str, object]:
     """The differences from each desired configuration, and a preview for the complete one."""
     now = query()
-    found = {name: differences(now, want) for name, want in wanted.items()}
-    actions = preview(merged(now, wanted["whole"])) if found["whole"] else []
+    found = {name: differences(now, want) for name, want in desired.items()}
+    actions = preview(merged(now, desired["whole"])) if found["whole"] else []
     return {"early": found["early"], "whole": found["whole"], "preview": actions, "digest": digest(now)}
 
 
@@ -58,13 +58,13 @@ def digest(cib: Element) -> str:
     return hashlib.sha256(ElementTree.canonicalize(text, strip_text=True).encode()).hexdigest()[:12]
 
 
-def load(wanted: dict[str, Element], which: str) -> int:
+def load(desired: dict[str, Element], which: str) -> int:
     """Load the desired configuration if it differs. If any service of ``whole`` is already configured,
     ``early`` loads ``whole``, so that running services are not removed."""
-    late = set(resources_of(wanted["whole"])) - set(resources_of(wanted["early"]))
+    late = set(resources_of(desired["whole"])) - set(resources_of(desired["early"]))
 
     def changed(now: Element) -> Element | None:
-        want = wanted["whole" if which == "whole" or late & set(resources_of(now)) else "early"]
+        want = desired["whole" if which == "whole" or late & set(resources_of(now)) else "early"]
         return merged(now, want) if differences(now, want) else None
 
     return bring(changed)
@@ -131,11 +131,11 @@ def replace(now: Element, want: Element) -> str:
 def objection(want: Element) -> str:
     """Pacemaker's objection to the configuration, or empty. The status is left out, because a removed
     resource that still runs would cause a warning and could never be removed."""
-    judged = copy.deepcopy(want)
+    evaluated = copy.deepcopy(want)
     for name in ("configuration/nodes", "status"):
-        for part in judged.findall(name):
+        for part in evaluated.findall(name):
             part.clear()
-    said = asked("crm_verify", judged, "-V")
+    said = asked("crm_verify", evaluated, "-V")
     return f"Pacemaker refuses it: {said.stderr.strip()}" if said.returncode else ""
 
 

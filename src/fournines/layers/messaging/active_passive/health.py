@@ -61,8 +61,9 @@ def invariants(site: Site) -> tuple[Invariant, ...]:
     """What ``verify`` checks."""
     nodes = site.controllers
 
-    def where_it_runs(name: str, field: str, wanted: object, remedy: str, service: str = "") -> Invariant:
-        return Invariant(name, FirstKnown(nodes, Fact(BROKER, field, wanted=wanted)), remedy, service=service)
+    def where_it_runs(name: str, field: str, desired: object, remedy: str, service: str = "") -> Invariant:
+        return Invariant(name, FirstKnown(nodes, Fact(BROKER, field, desired=desired)), remedy,
+                         service=service)
 
     return (
         on_one_node("the broker", RABBITMQ, nodes),

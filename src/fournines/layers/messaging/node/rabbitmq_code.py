@@ -44,14 +44,14 @@ def present(directory: Path) -> dict[str, str]:
     return {path.name: os.readlink(path) for path in directory.iterdir()} if directory.is_dir() else {}
 
 
-def make(directory: Path, wanted: dict[str, str]) -> None:
+def make(directory: Path, desired: dict[str, str]) -> None:
     """Build a new directory and swap it in, because a broker may start at any moment."""
     fresh = directory.with_name(f"{directory.name}.new")
     old = directory.with_name(f"{directory.name}.old")
     for left in (fresh, old):
         shutil.rmtree(left, ignore_errors=True)
     fresh.mkdir(parents=True)
-    for name, target in wanted.items():
+    for name, target in desired.items():
         (fresh / name).symlink_to(target)
     if directory.exists():
         directory.rename(old)

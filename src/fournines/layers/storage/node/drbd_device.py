@@ -222,8 +222,8 @@ def once_connected(poll: Callable[[], dict[str, object]], within_s: float = 30.0
 def refuse_unless_new(name: str, facts: dict[str, object]) -> None:
     """Refuse unless neither replica was ever used. DRBD shows a peer with data as anything but Inconsistent.
     """
-    wanted = {"used": False, "connection": "Connected", "disk": "Inconsistent", "peer_disk": "Inconsistent"}
-    wrong = [f"{key} is {facts[key]}" for key, value in wanted.items() if facts[key] != value]
+    desired = {"used": False, "connection": "Connected", "disk": "Inconsistent", "peer_disk": "Inconsistent"}
+    wrong = [f"{key} is {facts[key]}" for key, value in desired.items() if facts[key] != value]
     if wrong:
         raise Refused(f"{name} is not new on both nodes: {', '.join(wrong)}")
 

@@ -78,8 +78,8 @@ class Generation:
         return found
 
     def is_installed(self) -> bool:
-        return all((SWIFT / name).is_file() and digest((SWIFT / name).read_bytes()) == wanted
-                   for name, wanted in self.manifest["files"].items())
+        return all((SWIFT / name).is_file() and digest((SWIFT / name).read_bytes()) == desired
+                   for name, desired in self.manifest["files"].items())
 
     def install(self) -> None:
         """The zip file comes first. If the rest is interrupted, ``fetch`` completes it."""
@@ -148,12 +148,12 @@ def status() -> dict[str, object]:
     if current is None:
         return {}
     manifest, layout = current.manifest, SWIFT / LAYOUT
-    wanted = json.loads(layout.read_bytes())["devices"] if layout.exists() else manifest["devices"]
+    desired = json.loads(layout.read_bytes())["devices"] if layout.exists() else manifest["devices"]
     return {"generation": current.number, "digest": digest(json.dumps(manifest).encode())[:16],
             "layout": manifest["layout"], "installed": current.is_installed(),
             "balanced": manifest["balanced"],
             "may_rebalance": not manifest["balanced"] and time.time() >= manifest["rebalance_after"],
-            "losing_devices": not set(manifest["devices"]) <= set(wanted)}
+            "losing_devices": not set(manifest["devices"]) <= set(desired)}
 
 
 def fetch(address: str, sources: list[str]) -> None:
@@ -236,15 +236,15 @@ def update(builder: Any, layout: Mapping[str, Any], port: int, zones: Mapping[st
     existing = {f"{device['meta']}/{device['device']}": device for device in builder.devs if device}
     remove(builder, {name: device["id"] for name, device in existing.items()
                      if name not in layout["devices"]})
-    for name, wanted in layout["devices"].items():
+    for name, desired in layout["devices"].items():
         node, _, device = name.partition("/")
-        place = {"region": 1, "zone": zones[wanted["zone"]], "ip": wanted["ip"], "port": port,
-                 "replication_ip": wanted["ip"], "replication_port": port}
+        place = {"region": 1, "zone": zones[desired["zone"]], "ip": desired["ip"], "port": port,
+                 "replication_ip": desired["ip"], "replication_port": port}
         if name in existing:
             existing[name].update(place)
-            builder.set_dev_weight(existing[name]["id"], wanted["weight"])
+            builder.set_dev_weight(existing[name]["id"], desired["weight"])
         else:
-            builder.add_dev({**place, "device": device, "meta": node, "weight": wanted["weight"]})
+            builder.add_dev({**place, "device": device, "meta": node, "weight": desired["weight"]})
     builder.change_min_part_hours(layout["min_part_hours"])
     builder.set_overload(OVERLOAD)
 

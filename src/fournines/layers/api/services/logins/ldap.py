@@ -51,7 +51,7 @@ def _config(site: Site, name: str, domain: LdapDomain) -> dict[str, object]:
 
 def records(site: Site) -> tuple[ApiRecords, ...]:
     """The domains with their settings."""
-    wanted = {name: _config(site, name, domain)
-              for name, domain in settings.spec_of(site.cluster).ldap_domains.items()}
-    return (ApiRecords("LDAP domains", wanted, "their users log in with the directory's password"),
-            ) if wanted else ()
+    desired = {name: _config(site, name, domain)
+               for name, domain in settings.spec_of(site.cluster).ldap_domains.items()}
+    return (ApiRecords("LDAP domains", desired, "their users log in with the directory's password"),
+            ) if desired else ()

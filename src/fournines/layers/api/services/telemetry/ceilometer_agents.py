@@ -26,7 +26,7 @@ from fournines.layers.layer import Site
 from fournines.layers.shipped_library import script
 
 UNIT = "ceilometer-agent-notification.service"
-GUARD_UNIT, GUARD = "fournines-polling-guard.service", "/usr/lib/fournines/polling_guard"
+WATCHDOG_UNIT, WATCHDOG = "fournines-polling-guard.service", "/usr/lib/fournines/polling_guard"
 POLLERS = "api.central_agents"
 GROUP = "tooz/groups/central-global/"   # each member has a key below it
 EVENT_PIPELINE = "/etc/ceilometer/event_pipeline.yaml"
@@ -43,9 +43,9 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
                              (program("ceilometer-agent-notification"), config), _upgrade(site)),
         units.companion_file(site, CENTRAL_UNIT, "ceilometer", "OpenStack Telemetry central agent",
                              (program("ceilometer-polling"), config, "--polling-namespaces", "central")),
-        script("api", GUARD),
-        units.companion_file(site, GUARD_UNIT, "root", "Restarts a central agent that has left its group",
-                             (GUARD, CENTRAL_UNIT)),
+        script("api", WATCHDOG),
+        units.companion_file(site, WATCHDOG_UNIT, "root", "Restarts a central agent that has left its group",
+                             (WATCHDOG, CENTRAL_UNIT)),
     )
 
 
@@ -95,13 +95,13 @@ def _probes(site: Site) -> tuple[Probe, ...]:
 def _invariants(site: Site) -> tuple[Invariant, ...]:
     """Members have random names, so they can only be counted."""
     return (Invariant("every Ceilometer central agent is in the polling group",
-                      OnAny(site.controllers, Fact(POLLERS, test=Test.GE, wanted=len(site.controllers))),
+                      OnAny(site.controllers, Fact(POLLERS, test=Test.GE, desired=len(site.controllers))),
                       f"restart {CENTRAL_UNIT} on the controllers"),)
 
 
 # Its user lists every project's resources, and Gnocchi derives the IDs of some resources from that user's.
 SERVICE = ApiService(
     name="ceilometer", on_demand=True, unit=UNIT, agent="", config=CONFIG, files=files,
-    companions=(CENTRAL_UNIT, GUARD_UNIT), probes=_probes, invariants=_invariants,
+    companions=(CENTRAL_UNIT, WATCHDOG_UNIT), probes=_probes, invariants=_invariants,
     needs_layers=("etcd", "messaging"), needs_services=("gnocchi",),
     identity_secret=IDENTITY_SECRET, keeps_user=True, administrator=True, client_certificate=True)

@@ -119,7 +119,7 @@ def _invariants(site: Site) -> Iterator[Invariant]:
     for name in _not_clustered(site.cluster):
         listed = f"cinder-volume {cinder_backends.shared_host(site.cluster, name)}"
         yield Invariant(f"Cinder lists the back end {name} as up",
-                        OnAny(site.controllers, Fact(_REGISTRY.probe, test=Test.HAS, wanted=listed)),
+                        OnAny(site.controllers, Fact(_REGISTRY.probe, test=Test.HAS, desired=listed)),
                         f"read journalctl -u {SINGLE_UNIT} on the controllers")
 
 

@@ -29,14 +29,14 @@ def folder(tmp_path: Path) -> Path:
     return made
 
 
-def judge(*argv: str | Path) -> int:
+def evaluate(*argv: str | Path) -> int:
     return cli.run(["drill", "judge", *map(str, argv)])
 
 
 def test_it_prints_the_differences_and_changes_nothing(folder: Path,
                                                        capsys: pytest.CaptureFixture[str]) -> None:
     before = {path: path.read_bytes() for path in folder.iterdir()}
-    assert judge(folder) == 1
+    assert evaluate(folder) == 1
     out = capsys.readouterr().out.splitlines()
     assert out[0] == f"{folder.name}: was kept, is broken"
     assert "  SQL, standing connection keeps what it acknowledged: was yes, is no: 1 lost" in out
@@ -45,16 +45,16 @@ def test_it_prints_the_differences_and_changes_nothing(folder: Path,
 
 
 def test_write_replaces_the_verdict_and_the_page(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    assert judge(folder, "--write") == 1
+    assert evaluate(folder, "--write") == 1
     assert read_result(folder).verdict.truth is False
     assert "target was missed" in (folder / "report.html").read_text(encoding="utf-8")
     capsys.readouterr()
-    assert judge(folder) == 1
+    assert evaluate(folder) == 1
     assert capsys.readouterr().out == f"{folder.name}: was broken, is broken\n{BOTH}"
 
 
 def test_json_has_both_verdicts_and_every_change(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    assert judge(folder, "--json") == 1
+    assert evaluate(folder, "--json") == 1
     data = json.loads(capsys.readouterr().out)
     (run,) = data["runs"]
     assert (run["then"], run["now"]["verdict"]["truth"]) == ("true", "false")
@@ -65,7 +65,7 @@ def test_json_has_both_verdicts_and_every_change(folder: Path, capsys: pytest.Ca
 
 def test_a_run_without_a_verdict_gets_one(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
     (folder / "verdict.json").unlink()
-    assert judge(folder, "--write") == 1
+    assert evaluate(folder, "--write") == 1
     assert capsys.readouterr().out == f"{folder.name}: was no verdict, is broken\n{BOTH}"
     assert read_result(folder).verdict.truth is False
 
@@ -78,7 +78,7 @@ def test_a_series_is_evaluated_run_by_run(folder: Path, tmp_path: Path,
     Series("suite smoke", above, 2, (attempted(1, planned, read_result(above / folder.name)),
                                      without_result(2, planned, "refused"))).write()
     assert read_series(above).attempts[0].truth is True
-    assert judge(above, "--write") == 1
+    assert evaluate(above, "--write") == 1
     kept, refused = read_series(above).attempts
     assert (kept.truth, refused.because) == (False, "refused")
     assert "1 lost" in kept.because
@@ -90,9 +90,9 @@ def test_incomplete_runs_are_skipped(folder: Path, tmp_path: Path,
                                      capsys: pytest.CaptureFixture[str]) -> None:
     refused = tmp_path / "refused"
     refused.mkdir()
-    assert judge(folder, refused) == 1
+    assert evaluate(folder, refused) == 1
     assert capsys.readouterr().err == "skipped, because they did not complete: refused\n"
-    assert judge(refused) == 1
+    assert evaluate(refused) == 1
     assert "verdict.json is missing: the run has no verdict" in capsys.readouterr().err
-    assert judge(tmp_path / "nowhere") == 1
+    assert evaluate(tmp_path / "nowhere") == 1
     assert "is not a run folder" in capsys.readouterr().err

@@ -18,10 +18,10 @@ if TYPE_CHECKING:
 
 def add_to(app: typer.Typer) -> None:
     """Register the command."""
-    app.command()(judge)
+    app.command("judge")(drill_reevaluate)
 
 
-def judge(
+def drill_reevaluate(
     runs: Annotated[list[Path], typer.Argument(
         metavar="RUN...", help="Run folders, of single runs or of series.")],
     write: Annotated[bool, typer.Option(
@@ -38,10 +38,10 @@ def judge(
     """
     from fournines.drills.model.verdict import merge
     from fournines.drills.store.reader import read_result
-    from fournines.drills.store.reevaluate import judged
-    from fournines.report.drill.reevaluation import JudgedAgain, show_judged_again
+    from fournines.drills.store.reevaluate import reevaluate
+    from fournines.report.drill.reevaluation import Reevaluation, show_reevaluation
 
-    found = [JudgedAgain(read_result(path) if _has_verdict(path) else None, judged(path))
+    found = [Reevaluation(read_result(path) if _has_verdict(path) else None, reevaluate(path))
              for path in _completed(list(_each(runs)))]
     if write:
         _replace([each.now for each in found])
@@ -53,7 +53,7 @@ def judge(
         from fournines.report.console import screen
 
         for each in found:
-            show_judged_again(screen(), each)
+            show_reevaluation(screen(), each)
     return EXIT_CODES[verdict.truth]
 
 
@@ -100,7 +100,7 @@ def _replace(results: Sequence[Result]) -> None:
         else:
             leave_report(result.folder)
     for folder, its_own in of_series.items():
-        series = read_series(folder).judged_again(its_own)
+        series = read_series(folder).reevaluation(its_own)
         series.write()
         leave_series_report(series)
         tell(f"report: {folder / 'report.html'}")
