@@ -15,7 +15,7 @@ from fournines.engine.steps.wording import Wording
 from golden.rendering import blueprint
 
 NODES = ("ctl1", "ctl2", "ctl3")
-ACCOUNTS, STATE, WATCHDOG = "database.accounts", "database.state", "database.guard"
+ACCOUNTS, STATE, WATCHDOG = "database.accounts", "database.state", "database.watchdog"
 DIGESTS = {"keystone": "836e614459c8ea35", "glance": "11a94ecab6e8ad0b", "nova": "2705508e792ffffb"}
 AS_DESIRED = p.All(tuple(p.Fact(ACCOUNTS, f"digests.{user}", p.Test.EQ, digest)
                          for user, digest in DIGESTS.items()))
@@ -31,10 +31,10 @@ WORDING = Wording(Snapshot({
 @pytest.mark.parametrize(("predicate", "words"), [
     (AS_DESIRED, "database accounts match the configuration (keystone, glance, nova)"),
     (p.All((p.Surely(SERVING), p.Fact(WATCHDOG))),
-     'database state reports "serving" and the database guard check passes'),
+     'database state reports "serving" and the database watchdog check passes'),
     (p.All((p.Either((SYNCED, p.Not(SERVING))), p.Answers(WATCHDOG))),
      '(database state name is Synced or database state does not report "serving") '
-     "and the database guard check answers"),
+     "and the database watchdog check answers"),
     (p.OnOthers(NODES, p.Fact(STATE, "peers", p.Test.GE, 2)),
      "on all others of ctl1, ctl2, ctl3: database state peers are at least 2"),
     (p.OnAny(("ctl1",), p.Not(SYNCED)), "on ctl1: database state name is not Synced"),
@@ -53,8 +53,8 @@ def test_a_condition(predicate: p.Predicate, words: str) -> None:
     (p.Fact(STATE, "uuid", p.Test.NE, ""), "database state uuid is missing"),
     (p.Not(p.Fact(STATE, "peers", p.Test.LE, 1)), "database state peers are at most 1"),
     (p.Either((SERVING, p.Fact(WATCHDOG))),
-     'database state does not report "serving", and the database guard check fails'),
-    (When(p.Answers(STATE), p.Fact(WATCHDOG)), "the database guard check fails"),
+     'database state does not report "serving", and the database watchdog check fails'),
+    (When(p.Answers(STATE), p.Fact(WATCHDOG)), "the database watchdog check fails"),
     (p.OnOthers(NODES, SERVING), "on ctl2: the database state check does not answer; on ctl3: unreachable"),
     (p.OnEvery(NODES, SERVING), 'database state does not report "serving"'),
     (p.OnExactly(1, NODES[:1], SERVING), 'database state reports "serving": on 0 of 1, expected on 1')])

@@ -33,18 +33,22 @@ INSTEAD = {
     "witness(?:es)?": "VRRP quorum daemon",
     "in good order": "gracefully",
     "in force": "effective",
+    "judgements?|(?<!drill\\s)judges?|judged|judging": "evaluate",
+    "guards?": "watchdog, precondition",
     "somebody|nobody|everybody|whoever": "the name of the component",
 }
 PRIVATE = re.compile(rf"(?<![\w./-])(?:{'|'.join(INSTEAD).replace(' ', ' +')})(?![\w/-]|\.\w)", re.IGNORECASE)
 SOURCES = [path for path in (ROOT / "src").rglob("*.py") if path.name != "_aliases.py"]
 IN_NAMES = re.compile(rf"\b(?:{'|'.join(INSTEAD)}|blows?|striker|sights?|crowd|books|cables?|plant|proofs?"
-                      r"|swallow|whole again|wait whole|left alone|in the way|was lean)\b")
+                      r"|swallow|whole again|wait whole|left alone|in the way|was lean"
+                      r"|wanted|looks?|looked|well|(?:lab|node|bmc) places)\b")
 # Installed paths, which nodes and their units know.
-INSTALLED = {"errands", "vip_witness"}
+INSTALLED = {"errands", "vip_witness", "broker_guard", "cache_guard", "copy_guard", "stack_guard",
+             "fence_compute_guard", "guard_patience_s"}
 # Values that released versions wrote to run folders, journals and --json, and the name of a stored step.
 STORED = ("not whole", "the cluster is whole", "no pooled connection is deaf",
           "never two stations answer for", "the lab's computer had no processor to spare", " in force",
-          "SELECT 'nobody', 0;")
+          "SELECT 'nobody', 0;", "not judged", "judged again")
 
 
 def identifiers(tree):

@@ -24,7 +24,7 @@ from fournines.engine.apply import COMES_LATE_S, ActionOutcome
 from fournines.engine.apply import apply as run_plan
 from fournines.engine.compile import Blueprint
 from fournines.engine.environment import wheels
-from fournines.engine.events import CARRIED_OUT, ApplyEnded, Event, NodeSkipped
+from fournines.engine.events import CARRIED_OUT, ApplyEnded, Event
 from fournines.engine.journal import Journal, last_run
 from fournines.engine.lock import only_one
 from fournines.engine.plan import Plan
@@ -97,8 +97,6 @@ async def apply_connected(opened: Opened, store: SecretStore, nodes: Mapping[str
                 nullcontext(stop) if stop else signals.stop_on_signals() as stopping:
             def tell(event: Event) -> None:
                 journal.write(event)
-                if isinstance(event, NodeSkipped):
-                    skipped.add(event.node)
                 on_event(event)
 
             return await run_plan(plan, blueprint, nodes, tell, store.mask, stop=stopping, resumes=resumes,
@@ -109,7 +107,7 @@ async def apply_connected(opened: Opened, store: SecretStore, nodes: Mapping[str
     files = applied.Files.of(opened, store)
     for note in store.notes:
         on_notice(note)
-    members, skipped = await roster.survey(opened.cluster, blueprint, nodes), set[str]()
+    members = await roster.survey(opened.cluster, blueprint, nodes)
     if members.joining != opened.joining:
         opened = replace(opened, joining=members.joining)
         blueprint = compiled(opened)
@@ -142,7 +140,7 @@ async def apply_connected(opened: Opened, store: SecretStore, nodes: Mapping[str
             break
     if ended.outcome in (*CARRIED_OUT, ActionOutcome.PARTIAL):   # every controller has the Fernet keys
         note_keys(opened, store, via)
-        await roster.record(members.finished(skipped), members, nodes)
+        await roster.record(members.finished(ended.skipped_nodes), members, nodes)
         if not changes.is_known or (stage is opened and adapt is None):
             await applied.save(opened, store, nodes, files, completed=True)
     return ended

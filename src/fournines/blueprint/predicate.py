@@ -125,7 +125,7 @@ class Fact:
 
 
 def _join(evaluations: Sequence[Evaluation], truth: bool | None) -> Evaluation:
-    """Combine judgements. The reason comes from those that decided the result."""
+    """Combine evaluations. The reason comes from those that decided the result."""
     deciding = [item for item in evaluations if item.truth is truth] or list(evaluations)
     consulted = tuple(fact for item in evaluations for fact in item.consulted)
     reasons = grouped((item.because for item in deciding), {node for node, _, _ in consulted})
@@ -336,7 +336,7 @@ def holders(predicate: Predicate, snapshot: Snapshot, nodes: Iterable[str]) -> t
 
 
 def first_known(predicate: Predicate, snapshot: Snapshot, nodes: tuple[str, ...]) -> Evaluation:
-    """The judgement of the first node on which it is known, else that of the first node."""
+    """The evaluation of the first node on which it is known, else that of the first node."""
     evaluated = [evaluate(predicate, snapshot, each) for each in nodes]
     return next((each for each in evaluated if each.truth is not None), evaluated[0])
 

@@ -142,7 +142,8 @@ class _Run:
         done, already = count(ActionOutcome.DONE), count(ActionOutcome.ALREADY)
         failed = count(ActionOutcome.FAILED)
         return ApplyEnded(outcome.value, self._clock() - self._began, done, already, failed,
-                          skipped=len(self._plan.actions) - done - already - failed, missing=unmet)
+                          skipped=len(self._plan.actions) - done - already - failed, missing=unmet,
+                          skipped_nodes=tuple(sorted(self._skipped_nodes)))
 
     def _groups(self) -> Iterable[Sequence[PlannedStep]]:
         """The steps that run as one. Those of one wave cannot wait for each other."""

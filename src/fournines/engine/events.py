@@ -141,6 +141,8 @@ class ApplyEnded:
     """The number that were not started."""
     missing: tuple[str, ...] = ()
     """The required invariants that fail or are unknown, each with its reason."""
+    skipped_nodes: tuple[str, ...] = ()
+    """The compute-only nodes that were left out."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -19,7 +19,7 @@ UNKNOWN = "cannot be known"
 
 
 def not_true(evaluation: Evaluation) -> str:
-    """The words for a judgement that is false or unknown."""
+    """The words for an evaluation that is false or unknown."""
     return "does not hold" if evaluation.truth is False else UNKNOWN
 
 

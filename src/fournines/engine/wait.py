@@ -74,7 +74,7 @@ async def metering(meters: Callable[[], Iterable[Meter]], nodes: Mapping[str, No
 async def wait_until(poll: Callable[[], Awaitable[Evaluation]], waiting_for: str, timeout_s: float, *,
                      progress: Progress | None = None, stop: asyncio.Event | None = None,
                      movement: Movement | None = None) -> Evaluation:
-    """Call ``poll`` until its judgement is true.
+    """Call ``poll`` until its evaluation is true.
 
     ``progress`` gets each new reason, with the seconds elapsed. Raises ``GateTimeout`` with the last reason,
     or ``Interrupted`` once ``stop`` is set. The timeout counts from the last progress in ``movement``.

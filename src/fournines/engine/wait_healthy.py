@@ -24,7 +24,7 @@ async def check(blueprint: Blueprint, nodes: Mapping[str, Node], within_s: float
     """Poll until all required invariants hold or ``within_s`` seconds have passed. Return the last result.
 
     With ``within_s`` 0, poll once and retry unanswered probes. ``progress`` is called whenever the first
-    unmet invariant changes. The nodes in ``without`` are not probed or judged, and invariants that cannot do
+    unmet invariant changes. The nodes in ``without`` are left out, and invariants that cannot do
     without them are left out. Raises ``Interrupted`` once ``stop`` is set. ``paced`` runs few probes at a
     time. With ``metered``, the time counts from the last progress of an invariant that does not hold.
     """

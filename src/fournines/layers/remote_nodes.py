@@ -4,7 +4,7 @@ Pacemaker fences a remote node only if a resource may be active there. So each c
 stands for its instances. Its state file also permits nova-compute to start: a compute that was fenced gets no
 connection until it is resumed, and so cannot restart the instances that are being evacuated.
 
-Pacemaker wants to fence as soon as one member's connection fails. A guard device in front of the power
+Pacemaker wants to fence as soon as one member's connection fails. A condition in front of the power
 switches refuses unless the compute is lost to all members. Pacemaker then connects from the next member.
 """
 
@@ -65,7 +65,7 @@ def condition_id(level: int) -> str:
 
 
 def resources(cluster: Cluster, timers: Timers, levels: Iterable[int] = ()) -> Resources:
-    """The connection to each compute, the clone, and the guards of the computes' fencing ``levels``. Nothing
+    """The connection to each compute, the clone, and a condition for each of the fencing ``levels``. Nothing
     else runs on a compute."""
     if not cluster.remote_nodes:
         return Resources()

@@ -25,7 +25,7 @@ from fournines.api.record.precondition import locked, refuse_outdated_store
 from fournines.blueprint.operation import Work
 from fournines.durable import make_private_directory, write_durably
 from fournines.engine.apply import ActionOutcome
-from fournines.engine.events import Event, NodeSkipped, OperationBegan, OperationEnded, StageBegan
+from fournines.engine.events import Event, OperationBegan, OperationEnded, StageBegan
 from fournines.engine.journal import Journal
 from fournines.engine.lock import only_one
 from fournines.engine.plan import Plan, PlannedStage, Preview
@@ -216,17 +216,10 @@ class _Run:
         if isinstance(stage, Apply):
             opened = stage.opened or context.opened
             nodes = {node.name: context.nodes[node.name] for node in opened.cluster.nodes}
-            skipped: set[str] = set()
-
-            def tell(event: Event) -> None:
-                if isinstance(event, NodeSkipped):
-                    skipped.add(event.node)
-                self.tell(event)
-
             ended = await apply_connected(opened, context.store, nodes, context.stop, via=self.via,
-                                          on_plan=self._expect, on_event=tell, on_notice=context.notice,
+                                          on_plan=self._expect, on_event=self.tell, on_notice=context.notice,
                                           preflight=self.preflight, adapt=stage.adapt)
             is_incomplete = stage.every_node and ended.outcome == ActionOutcome.PARTIAL and (
-                not skipped.issubset(context.skipped))
+                not set(ended.skipped_nodes).issubset(context.skipped))
             return ActionOutcome.FAILED if is_incomplete else ActionOutcome(ended.outcome)
         return await staging.run_steps(context, stage, self._expect, self.tell)

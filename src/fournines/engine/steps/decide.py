@@ -97,7 +97,7 @@ def precondition_holds(step: Step, decision: Decision, snapshot: Snapshot) -> bo
 
 
 def cannot_reach(evaluation: Evaluation, snapshot: Snapshot) -> tuple[str, ...]:
-    """The unreachable nodes that a judgement would have needed."""
+    """The unreachable nodes that an evaluation would have needed."""
     return tuple(dict.fromkeys(node for node, _, _ in evaluation.consulted if node in snapshot.gone))
 
 

@@ -217,7 +217,7 @@ class PackagesInstalled:
 
 
 def _unit(snapshot: Snapshot, node: str, unit: str) -> UnitState | Evaluation:
-    """The observed state of a unit, or an unknown judgement."""
+    """The observed state of a unit, or an unknown evaluation."""
     table = _table(snapshot, node, UNITS)
     state = table.get(unit) if isinstance(table, dict) else table
     if isinstance(state, UnitState):

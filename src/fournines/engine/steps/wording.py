@@ -131,7 +131,7 @@ class Wording:
         return self._fact.sub(lambda name: fact_words.subject(name[0]), text)
 
     def is_raw(self, because: str) -> bool:
-        """Whether a judgement's reason names a probe, or quotes why one failed."""
+        """Whether an evaluation's reason names a probe, or quotes why one failed."""
         return _NO_ANSWER in because or bool(self._fact.search(because))
 
     def holds(self, predicate: Predicate, node: str) -> bool:

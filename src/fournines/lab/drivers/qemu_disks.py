@@ -16,7 +16,6 @@ from fournines.errors import LabError
 from fournines.lab.image import builder, rootfs
 from fournines.lab.image.rootfs import OwnFile
 from fournines.lab.paths import NodePaths
-from fournines.lab.process import run
 
 SYSTEM = Disk("/dev/sda", 32 << 10)   # the file is sparse
 LABEL = "root"
@@ -67,11 +66,7 @@ def prepare(paths: NodePaths, image: Path, files: Sequence[OwnFile], disks: Sequ
     """Create the machine's disks, and write the image with its own ``files`` to the first."""
     drives = [blank(paths, number, disk) for number, disk in enumerate((SYSTEM, *disks))]
     rootfs.write(paths, (*files, *_own_files(disks)))
-    script = ('mount -t overlay overlay -o "$1" "$2" && '
-              'mke2fs -q -t ext4 -L "$3" -E lazy_itable_init=1,lazy_journal_init=1,nodiscard -d "$2" "$4"')
-    overlay = f"lowerdir={image},upperdir={paths.upper},workdir={paths.work}"
-    run(builder.in_namespaces(["sh", "-c", script, "sh", overlay, str(paths.root), LABEL, drives[0].file]),
-        timeout_s=builder.BUILD_TIMEOUT_S)
+    builder.write_ext4(Path(drives[0].file), image, paths.upper, paths.work, paths.root, label=LABEL)
     for directory in (paths.upper, paths.work, paths.root, paths.srv):
         shutil.rmtree(directory)
     write_drives(paths, drives)

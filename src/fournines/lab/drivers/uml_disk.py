@@ -26,7 +26,6 @@ from fournines.lab.image import builder
 from fournines.lab.image.apt_sources import Archive
 from fournines.lab.image.rootfs import OwnFile
 from fournines.lab.paths import NodePaths
-from fournines.lab.process import run
 
 FORMAT = 2   # raise it when ``_make`` builds something different from the same image
 SYSTEM_GIB = 16   # the apparent size; the file is sparse
@@ -147,13 +146,10 @@ def _make(made: Path, mirrors: Sequence[Archive], system: Path) -> None:
         kernel = fetch(kernel_of(unfinished).root, mirrors)
         release = kernel.modules.name
         _add(upper, kernel.modules)
-        # The mount is in its own namespace, which ends with the command.
-        script = ('mount -t overlay overlay -o "$1" "$2" && chroot "$2" depmod "$3" && '
-                  'mke2fs -q -t ext4 -E lazy_itable_init=1,lazy_journal_init=1,nodiscard -d "$2" "$4" "$5"')
-        overlay = f"lowerdir={builder.root_of(made)},upperdir={upper},workdir={work / 'work'}"
-        run(["setpriv", "--pdeathsig", "KILL", "unshare", "--mount", "--propagation", "private", "--pid",
-             "--fork", "--kill-child=KILL", "--", "sh", "-c", script, "sh", overlay, str(merged), release,
-             str(unfinished / DISK), f"{SYSTEM_GIB}G"], timeout_s=BUILD_TIMEOUT_S)
+        with (unfinished / DISK).open("wb") as disk:
+            disk.truncate(SYSTEM_GIB << 30)
+        builder.write_ext4(unfinished / DISK, builder.root_of(made), upper, work / "work", merged,
+                           prepare=("depmod", release))
         builder.publish(unfinished, system)
     finally:
         shutil.rmtree(work, ignore_errors=True)

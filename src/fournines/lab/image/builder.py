@@ -122,6 +122,17 @@ def in_namespaces(argv: Sequence[str], root: Path | None = None) -> list[str]:
             "--fork", "--kill-child=KILL", "--mount-proc", *([f"--root={root}"] if root else []), "--", *argv]
 
 
+def write_ext4(disk: Path, lower: Path, upper: Path, work: Path, merged: Path, *, label: str = "",
+               prepare: Sequence[str] = ("true",)) -> None:
+    """Fill the file ``disk`` with an overlay of ``upper`` on ``lower``, after ``prepare`` has run in it."""
+    script = ('overlay=$1 merged=$2 label=$3 disk=$4; shift 4; '
+              'mount -t overlay overlay -o "$overlay" "$merged"; chroot "$merged" "$@"; '
+              'mke2fs -q -t ext4 -L "$label" -E lazy_itable_init=1,lazy_journal_init=1,nodiscard '
+              '-d "$merged" "$disk"')
+    run(in_namespaces(["sh", "-ec", script, "sh", f"lowerdir={lower},upperdir={upper},workdir={work}",
+                       str(merged), label, str(disk), *prepare]), timeout_s=BUILD_TIMEOUT_S)
+
+
 def _build(directory: Path, recipe: Recipe, progress: Progress, index: str = "") -> None:
     progress(Event("image", f"building {recipe.key}: {recipe.codename} with {len(recipe.packages)} packages "
                             "and their dependencies"))

@@ -12,7 +12,7 @@ from fournines.blueprint.unit_active import active
 from fournines.layers.cache.artifacts import PORT, STATS_SCRIPT, WATCHDOG_UNIT, guarded, local_address
 from fournines.layers.layer import Site
 
-MEMCACHED, WATCHDOG = "cache.memcached", "cache.guard"
+MEMCACHED, WATCHDOG = "cache.memcached", "cache.watchdog"
 
 
 @dataclass(frozen=True, slots=True)

@@ -204,7 +204,7 @@ def watchdog_unit(site: Site) -> systemd.Document:
         "Unit": {"Description": "Return of this Galera member after the loss of quorum", "After": HEALTH_UNIT,
                  "StartLimitIntervalSec": 0},
         "Service": {
-            "ExecStart": systemd.command([PYTHON, "-u", f"{SCRIPTS}/galera_start.py", "guard"]),
+            "ExecStart": systemd.command([PYTHON, "-u", f"{SCRIPTS}/galera_start.py", "watch"]),
             "Restart": "always",
             "RestartSec": site.timers.seconds("systemd.restart_delay"),
         },

@@ -25,7 +25,7 @@ from fournines.layers.database.artifacts import (
 )
 from fournines.layers.database.node.galera_start import ZERO_UUID, position_in
 
-STATE, HISTORY, OWN, WATCHDOG = "database.state", "database.history", "database.own", "database.guard"
+STATE, HISTORY, OWN, WATCHDOG = "database.state", "database.history", "database.own", "database.watchdog"
 ACCOUNTS, HEALTH_USER = "database.accounts", "database.health user"
 QUERY, SIZE = "database.query", "database.size"
 IN_STEP = ("Synced", "Donor/Desynced")

@@ -18,7 +18,7 @@ from fournines.blueprint.unit_active import active
 from fournines.layers.images import artifacts, glusterd_rpc
 from fournines.layers.images.artifacts import MOUNT, SCRIPT, WATCHDOG_UNIT
 
-VOLUME, DAEMON, WATCHDOG = "images.volume", "images.daemon", "images.guard"
+VOLUME, DAEMON, WATCHDOG = "images.volume", "images.daemon", "images.watchdog"
 LOCAL_FILES, BRICK_FILES = "images.local files", "images.brick files"
 BRICKS = "images.bricks"
 _DEFINITION = f"/var/lib/glusterd/vols/{artifacts.VOLUME}/info"

@@ -38,7 +38,7 @@ from fournines.layers.messaging.artifacts import (
     query_address,
 )
 
-BROKER, PORT_MAPPER, WATCHDOG = "messaging.broker", "messaging.port_mapper", "messaging.guard"
+BROKER, PORT_MAPPER, WATCHDOG = "messaging.broker", "messaging.port_mapper", "messaging.watchdog"
 _QUESTION = (package_files("fournines.layers.messaging") / "node" / "status.erl").read_text(encoding="utf-8")
 
 _ASK_S, _ONE_AT_A_TIME = 5.0, "/run/lock/fournines-broker-questions"

@@ -11,15 +11,16 @@ import os
 import subprocess
 import time
 
-from fournines.ocf.agent import ERR_INSTALLED, NOT_RUNNING, Agent, Failure, is_probe, note, run
-from fournines.ocf.memory import place
+from fournines.ocf.agent import ERR_INSTALLED, Failure, is_probe, note, run
+from fournines.ocf.state_file import StateFileAgent
 
 BANS, RECORDS = "/usr/lib/fournines/remote_bans.py", "/usr/lib/fournines/recovery_records.py"
 CHECK_AGAIN_S = 300
 
 
-class InstanceRecovery(Agent):
-    """It runs no process. Each monitor does what is left to do, so a failed attempt is simply repeated."""
+class InstanceRecovery(StateFileAgent):
+    """Each monitor does what is left, so a failed attempt is repeated. The state file lists the reports.
+    """
 
     name = "instance-recovery"
     short = "Evacuation of fenced computes"
@@ -32,24 +33,10 @@ class InstanceRecovery(Agent):
             if not os.access(script, os.X_OK):
                 raise Failure(ERR_INSTALLED, f"{script} is missing")
 
-    def start(self) -> None:
-        os.makedirs(os.path.dirname(self._started), exist_ok=True)
-        open(self._started, "w", encoding="utf-8").close()
-
-    def stop(self) -> None:
-        if os.path.exists(self._started):
-            os.unlink(self._started)
-
     def monitor(self) -> None:
-        if not os.path.exists(self._started):
-            raise Failure(NOT_RUNNING, "it was not started on this node")
+        super().monitor()
         if not is_probe():   # which a transition waits for
             self._report()
-
-    @property
-    def _started(self) -> str:
-        """The state file. It lists what has been reported."""
-        return place(self.name, "started")
 
     def _report(self) -> None:
         """An API that does not answer is no failure of this resource: it would not answer another node."""
@@ -59,14 +46,14 @@ class InstanceRecovery(Agent):
         if fenced and run(RECORDS, "report", *fenced):
             note(f"Masakari has not been notified of all of {' '.join(fenced)} yet")
             return
-        with open(self._started, "w", encoding="utf-8") as file:
+        with open(self.state_file, "w", encoding="utf-8") as file:
             file.write(" ".join(fenced))
 
     def _reported(self) -> list[str]:
         """It is checked again now and then, because a restore may have lost the notifications."""
-        if time.time() - os.path.getmtime(self._started) > CHECK_AGAIN_S:
+        if time.time() - os.path.getmtime(self.state_file) > CHECK_AGAIN_S:
             return []
-        with open(self._started, encoding="utf-8") as file:
+        with open(self.state_file, encoding="utf-8") as file:
             return file.read().split()
 
 

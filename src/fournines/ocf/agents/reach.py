@@ -16,21 +16,19 @@ from fournines.ocf.agent import (
     ERR_CONFIGURED,
     ERR_GENERIC,
     ERR_PERM,
-    NOT_RUNNING,
-    Agent,
     Failure,
     Parameter,
     run,
 )
-from fournines.ocf.memory import place
+from fournines.ocf.state_file import StateFileAgent
 
 QUESTIONS = 4   # a packet is lost now and then
 ECHO_REPLY, ECHO_REQUEST = 0, 8
 HEADER = "!BBHHH"   # RFC 792: type, code, checksum, identifier, sequence number
 
 
-class Reach(Agent):
-    """It runs no process, and counts as started while its state file exists."""
+class Reach(StateFileAgent):
+    """Each monitor pings the hosts and sets the node attribute."""
 
     name = "reach"
     short = "Network reachability"
@@ -53,23 +51,17 @@ class Reach(Agent):
             self.seconds(name)
 
     def start(self) -> None:
-        os.makedirs(os.path.dirname(self._note), exist_ok=True)
-        open(self._note, "w", encoding="utf-8").close()
+        super().start()
         self._probe("--update-both")
 
     def stop(self) -> None:
-        if os.path.exists(self._note):
+        if os.path.exists(self.state_file):
             self._tell("--delete")
-            os.unlink(self._note)
+        super().stop()
 
     def monitor(self) -> None:
-        if not os.path.exists(self._note):
-            raise Failure(NOT_RUNNING, "it was not started on this node")
+        super().monitor()
         self._probe("--update")
-
-    @property
-    def _note(self) -> str:
-        return place(self.name, "started")
 
     def _probe(self, how: str) -> None:
         found = answering(self.value("host_list").split(), int(self.seconds("enough")),

@@ -3,7 +3,7 @@
 
     galera_start.py start   return when mariadbd may start, with the decision in START_ENVIRONMENT
     galera_start.py done    record that mariadbd has finished joining, or has failed
-    galera_start.py guard   keep running, and restart a member without quorum that the others wait for
+    galera_start.py watch   keep running, and restart a member without quorum that the others wait for
 
 1. If a peer is in a primary component, join it, one member at a time in the configured order.
 2. If a one-time token requests a bootstrap, bootstrap.
@@ -392,7 +392,7 @@ def watchdog(settings: Settings) -> None:
 
 
 def main(arguments: Sequence[str]) -> None:
-    """``start``, ``done`` or ``guard``."""
+    """``start``, ``done`` or ``watch``."""
     os.umask(0o022)  # the unit's umask would hide the files from the health endpoint
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))  # so that the published state is removed
     match arguments:
@@ -400,10 +400,10 @@ def main(arguments: Sequence[str]) -> None:
             start(Settings.load())
         case ["done"]:
             done()
-        case ["guard"]:
+        case ["watch" | "guard"]:   # released units pass the latter
             watchdog(Settings.load())
         case _:
-            raise SystemExit("usage: start | done | guard")
+            raise SystemExit("usage: start | done | watch")
 
 
 if __name__ == "__main__":

@@ -61,7 +61,7 @@ def _config(site: Site, node: Node) -> ini.Document:
     messaging, spec = settings.messaging(site, SERVICE.broker_account), settings.spec_of(site.cluster)
     return ini.oslo({
         "DEFAULT": {"use_stderr": True, "host": node.name, **messaging["DEFAULT"],
-                    # The guard waits for a debug message of tooz.
+                    # The watchdog waits for a debug message of tooz.
                     "default_log_levels": settings.quiet("futurist") + ",tooz.drivers.etcd3gw=DEBUG"},
         "coordination": {"backend_url": settings.coordination_url(site, "ceilometer")},
         # Each exchange costs two connections to the broker, and the default has fourteen.
