@@ -135,3 +135,14 @@ def test_the_bmc_command_takes_the_cluster_file_second(monkeypatch):
     for arguments in ((None, Path("my.yaml"), True), (None, "", "", "", Path("my.yaml"))):
         with pytest.raises(KeyError, match=r"my\.yaml"):
             lab_commands.bmc(*arguments)
+
+
+def test_a_callers_own_predicate_may_have_the_released_method():
+    from fournines.blueprint.predicate import Judgement, Not
+    from fournines.blueprint.snapshot import Snapshot
+
+    class Never:
+        def judge(self, snapshot, node):
+            return Judgement(False, "never")
+
+    assert Not(Never()).judge(Snapshot({}, {}), "ctl1") == Judgement(True, "never")

@@ -6,7 +6,7 @@ A result is True, False or None (unknown: no answer, or an unreachable node), an
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from enum import StrEnum
 from typing import Protocol
@@ -36,7 +36,8 @@ class Predicate(Protocol):
 
 def evaluate(predicate: Predicate, snapshot: Snapshot, node: str) -> Evaluation:
     """Call this, not the method: a caller's own predicate may have the method under its released name."""
-    method = getattr(predicate, "evaluate", None) or getattr(predicate, PROTOCOL_METHODS["evaluate"])
+    method: Callable[[Snapshot, str], Evaluation] = (
+        getattr(predicate, "evaluate", None) or getattr(predicate, PROTOCOL_METHODS["evaluate"]))
     return method(snapshot, node)
 
 

@@ -8,6 +8,7 @@ import pytest
 
 from fournines.api.context import open_cluster
 from fournines.lab.drivers.driver import Power
+from lab.ceph import ceph, osd_starts
 from lab.cloud import create_instance, host_of, in_guest, openstack, ssh_words
 from lab.conftest import TIMEOUT_S, eventually, on, reset_through_bmc
 from lab.controlplane import ControlPlane
@@ -36,14 +37,6 @@ def other_than(node: str) -> str:
     return next(name for name in MACHINES if name != node)
 
 
-def ceph(plane: ControlPlane, *words: str):
-    return json.loads(on(plane.lab, "ctl1", "ceph", "--format=json", *words))
-
-
-def osd_starts(plane: ControlPlane) -> dict[int, int]:
-    return {osd["osd"]: osd["up_from"] for osd in ceph(plane, "osd", "dump")["osds"] if osd["up"]}
-
-
 def assert_reached_on_the_vlan(plane: ControlPlane, address: str) -> None:
     in_guest(plane, address, f"sudo ip link set eth1 up && sudo ip address replace {ON_VLAN}/24 dev eth1")
     assert on(plane.lab, other_than(host_of(plane)), "sh", "-c", FROM_VLAN) == "SSH-2.0-"
@@ -53,7 +46,7 @@ def test_it_runs_under_kvm_with_its_disk_on_osds_of_ceph_volume(plane: ControlPl
     assert "Hypervisor detected: KVM" in in_guest(plane, address, "sudo dmesg")
     assert "system@ovs-system" in on(plane.lab, host_of(plane), "ovs-appctl", "dpctl/show")
     server = openstack(plane, "server", "show", "test", "-fvalue", "-cid").strip()
-    holders = ceph(plane, "osd", "map", "vms", f"rbd_id.{server}_disk")["acting"]
+    holders = ceph(plane, f"osd map vms rbd_id.{server}_disk")["acting"]
     assert f"{server}_disk" in on(plane.lab, "ctl1", "rbd", "list", "vms").split()
     for node in MACHINES:
         (osd,) = json.loads(on(plane.lab, node, "ceph-volume", "lvm", "list", "--format=json"))

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import json
 import subprocess
-import time
 from collections.abc import Callable
 from pathlib import Path
 
 import pytest
 
-from lab.conftest import on
+from lab.ceph import ceph
+from lab.conftest import eventually, on
 from lab.controlplane import EXAMPLE, ControlPlane
 
 FAILED_DISK, NEARLY_FULL = "every Ceph disk works and has an OSD", "no Ceph OSD or pool is nearly full"
@@ -24,15 +24,8 @@ for _ in range(2):
 """
 
 
-def ceph(plane: ControlPlane, command: str):
-    return json.loads(on(plane.lab, "ctl1", "ceph", "--format=json", *command.split()))
-
-
-def eventually(read: Callable[[], object], desired: object) -> None:
-    deadline = time.monotonic() + 600
-    while (seen := read()) != desired:
-        assert time.monotonic() < deadline, seen
-        time.sleep(5)
+def wait_for(holds: Callable[[], bool], what: str) -> None:
+    eventually(holds, what, 600.0)
 
 
 def verify(plane: ControlPlane, invariant: str) -> tuple[int, dict[str, object]]:
@@ -41,7 +34,7 @@ def verify(plane: ControlPlane, invariant: str) -> tuple[int, dict[str, object]]
 
 
 def test_the_manager_runs_its_modules_and_the_cluster_is_health_ok(plane: ControlPlane) -> None:
-    eventually(lambda: ceph(plane, "health")["checks"], {})
+    wait_for(lambda: not ceph(plane, "health")["checks"], "no health check fails")
     assert ceph(plane, "health")["status"] == "HEALTH_OK"
     assert ceph(plane, "balancer status")["active"] is True
     assert ".mgr" in ceph(plane, "osd pool ls")
@@ -63,7 +56,7 @@ def test_a_nearly_full_cluster_fails_verify_and_fires_an_alert(plane: ControlPla
         for part in range(4):
             on(plane.lab, "ctl1", "sh", "-ec",
                f"head -c 32M /dev/urandom | rados -p volumes put filler{part} -")
-        eventually(lambda: "OSD_NEARFULL" in ceph(plane, "health")["checks"], True)
+        wait_for(lambda: "OSD_NEARFULL" in ceph(plane, "health")["checks"], "an OSD is nearly full")
         code, result = verify(plane, NEARLY_FULL)
         metrics = plane.run("verify", "--format", "prometheus").out
     finally:
@@ -96,11 +89,11 @@ def test_a_failed_disk_does_not_block_apply_and_is_replaced(plane: ControlPlane)
 
     former = disks().keys()
     lab_disk("pull")
-    eventually(lambda: len(disks()), len(former) - 1)
+    wait_for(lambda: len(disks()) < len(former), "the disk is gone")
     # The OSD notices at this write, which ends when the other two have taken over.
     digest = on(plane.lab, "ctl1", "sh", "-ec", "head -c 4M /dev/urandom >/tmp/kept; "
                 "rados -p volumes put kept /tmp/kept; sha256sum </tmp/kept")
-    eventually(lambda: ceph(plane, "osd stat")["num_up_osds"], 2)
+    wait_for(lambda: ceph(plane, "osd stat")["num_up_osds"] == 2, "its OSD is down")
     _, warning = verify(plane, FAILED_DISK)
     assert (warning["holds"], warning["severity"]) == (False, "warning")
     assert "fournines ceph replace-disk" in str(warning["remedy"])
@@ -113,7 +106,7 @@ def test_a_failed_disk_does_not_block_apply_and_is_replaced(plane: ControlPlane)
     plane.assert_no_plan()
 
     lab_disk("insert")
-    eventually(lambda: len(disks().keys() - former), 1)
+    wait_for(lambda: bool(disks().keys() - former), "the new disk appears")
     [device] = (path for serial, path in disks().items() if serial not in former)
     on(plane.lab, "vm1", "mkswap", device)
     replace = ("ceph", "replace-disk", "vm1", "--device", device, "--yes")

@@ -2,21 +2,16 @@
 
 from __future__ import annotations
 
-import json
 import os
 
 from fournines.lab.drivers.driver import Power
+from lab.ceph import osd_starts
 from lab.conftest import eventually, on, pings, reset_through_bmc
 from lab.controlplane import ControlPlane
 
 MANAGEMENT, REPLICATION = "192.168.62.21", "10.0.63.21"
 ACTIVE_LINK = ("cat", "/sys/class/net/bond0/bonding/active_slave")
 SYSTEM_DISK = ("findmnt", "-no", "SOURCE", "/")
-
-
-def osd_starts(plane: ControlPlane) -> dict[int, int]:
-    osds = json.loads(on(plane.lab, "ctl1", "ceph", "--format=json", "osd", "dump"))["osds"]
-    return {osd["osd"]: osd["up_from"] for osd in osds if osd["up"]}
 
 
 def test_nodes_get_the_machine_that_their_settings_need(plane: ControlPlane) -> None:
