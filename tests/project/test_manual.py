@@ -8,6 +8,7 @@ import shlex
 from pathlib import Path
 from types import SimpleNamespace
 
+from fournines.drills.catalog import NAMED
 from golden.rendering import blueprint
 from lab.cloud import create_instance
 
@@ -54,6 +55,16 @@ def test_the_tutorial_deploys_as_the_test_of_bare_hosts_does():
     on_no_node = ("init", "check", "credentials", "lab")
     deploying = [words for words in tutorial_commands("fournines") if words[0] not in on_no_node]
     assert sorted(deploying) == sorted(tested)
+
+
+def test_every_daemon_and_hook_names_a_drill_or_a_test_that_exists():
+    page = (ROOT / "docs" / "explanation" / "node-software.md").read_text(encoding="utf-8")
+    rows = re.findall(r"(?m)^\| `.*\|([^|]+)\|$", page.partition("## Changes to upstream")[0])
+    named = [re.findall(r"`([^`]+)`", cell) for cell in rows]
+    assert rows
+    assert all(named)
+    assert not [name for names in named for name in names
+                if name not in NAMED and not (ROOT / "tests" / name).is_file()]
 
 
 def test_troubleshooting_names_real_invariants():

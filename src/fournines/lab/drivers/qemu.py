@@ -44,7 +44,8 @@ QMP_TIMEOUT_S = 60.0
 # Emulation is too slow for the hardening, and a busy lab host for the checks of the clock. Disks get their
 # names in the order of the slots only if they are found one by one.
 _KERNEL_OPTIONS = (f"root=LABEL={qemu_disks.LABEL} rw console=ttyS0 loglevel=4 systemd.show_status=error "
-                   "mitigations=off init_on_alloc=0 tsc=reliable no_timer_check nowatchdog scsi_mod.scan=sync")
+                   "mitigations=off init_on_alloc=0 tsc=reliable no_timer_check nowatchdog "
+                   "scsi_mod.scan=sync")
 
 
 class QemuMachine(OwnKernelMachine):
