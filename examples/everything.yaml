@@ -52,7 +52,7 @@ layers:
           cmp2: {ip: 10.0.64.92, plug: 2}
         secrets: {password: pdu}
         acts_within: 5s
-  database: {}
+  database: {max_connections: 4000}   # the pools of all these services can exceed the derived limit
   messaging: {}
   cache: {}
   loadbalancer: {}

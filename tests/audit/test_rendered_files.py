@@ -33,24 +33,24 @@ def test_golden_files_pass_the_audit(folder: Path) -> None:
     assert said(audit) == []
 
 
-def compiled(file: Path, target_verdict: str) -> Opened | None:
+def compiled(file: Path, target: str) -> Opened | None:
     """The opened cluster, or None if its recovery target is refused as unreachable."""
     try:
         return open_cluster(file)
     except ClusterFileError as refused:
         problems = [finding.summary for finding in refused.findings]
-    kept = f"recover_within is {target_verdict[:-1]} s, but"
+    kept = f"recover_within is {target[:-1]} s, but"
     assert all(problem.startswith(kept) for problem in problems), problems
     return None
 
 
-@pytest.mark.parametrize("target_verdict", ["5s", "10s", "15s", "30s", "1m", "5m"])
+@pytest.mark.parametrize("target", ["5s", "10s", "15s", "30s", "1m", "5m"])
 @pytest.mark.parametrize("example", EXAMPLES, ids=lambda path: path.name)
-def test_examples_pass_the_audit_with_any_target(example: Path, target_verdict: str, tmp_path: Path) -> None:
+def test_examples_pass_the_audit_with_any_target(example: Path, target: str, tmp_path: Path) -> None:
     """Unlike the golden files, these have their permissions. An unreachable target is refused instead."""
     file = tmp_path / example.name
-    file.write_text(re.sub(r"(recover_within:) \S+", rf"\1 {target_verdict}", example.read_text()))
-    opened = compiled(file, target_verdict)
+    file.write_text(re.sub(r"(recover_within:) \S+", rf"\1 {target}", example.read_text()))
+    opened = compiled(file, target)
     if opened is None:
         return
     rendered = opened.blueprint_with_placeholders().files

@@ -59,7 +59,7 @@ def file(tmp_path: Path, world: World, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.setattr("fournines.engine.preflight.facts.gather", no_facts)
     monkeypatch.setattr("fournines.layers.LAYERS", (STORE, FRONT))
     monkeypatch.setattr("fournines.layers.SPECS", {layer.name: layer.spec for layer in (STORE, FRONT)})
-    monkeypatch.setattr("fournines.api.context.Places", lambda: Paths(labs=tmp_path / "labs"))
+    monkeypatch.setattr("fournines.api.context.Paths", lambda: Paths(labs=tmp_path / "labs"))
     monkeypatch.setenv("HOME", str(tmp_path / "home"))
     monkeypatch.delenv("FOURNINES_IDENTITY", raising=False)
     monkeypatch.chdir(tmp_path)
@@ -372,7 +372,7 @@ def test_the_preflight_blocks_only_new_real_hosts(file, world, capsys, monkeypat
     assert not any(node.packages for node in world.nodes.values())
     assert run("plan", file, "--via", "ssh", "--no-preflight") == 2
 
-    monkeypatch.setattr("fournines.api.connection.Places", lambda: Paths(labs=tmp_path / "labs"))
+    monkeypatch.setattr("fournines.api.connection.Paths", lambda: Paths(labs=tmp_path / "labs"))
     of_lab = Paths(labs=tmp_path / "labs").lab("demo").ssh_config
     of_lab.parent.mkdir(parents=True)
     of_lab.touch()

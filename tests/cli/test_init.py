@@ -106,11 +106,11 @@ def test_an_inventory_gives_a_file_that_passes_check_and_lists_the_rest(capsys):
 def test_a_long_list_is_short_on_the_terminal_and_whole_in_the_file(capsys):
     Path("hosts").write_text("[control]\n" + "".join(f"c{n} ansible_host=10.0.0.{n}\n" for n in (1, 2, 3)))
     Path("globals.yml").write_text("".join(f"site_{n}: 1\ndocker_{n}: 1\n" for n in range(150))
-                                   + "kolla_internal_vip_address: 10.0.0.9\nenable_barbican: true\n")
+                                   + "kolla_internal_vip_address: 10.0.0.9\nenable_magnum: true\n")
     assert init("--from-inventory", "hosts") == 0
     lines = capsys.readouterr().out.splitlines()
     assert len(lines) < 30
-    assert "service barbican" in lines[1]
+    assert "service magnum" in lines[1]
     assert "  and 145 more" in lines
     assert all(f": {name}_149\n" in Path("cluster.yaml").read_text() for name in ("site", "docker"))
 

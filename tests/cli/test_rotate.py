@@ -24,7 +24,7 @@ EXAMPLE = Path(__file__).parents[2] / "examples" / "three-controllers.yaml"
 @pytest.fixture
 def opened(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Opened:
     """The example, whose secrets and labs are in a folder of its own."""
-    monkeypatch.setattr("fournines.api.context.Places", lambda: Paths(labs=tmp_path / "labs"))
+    monkeypatch.setattr("fournines.api.context.Paths", lambda: Paths(labs=tmp_path / "labs"))
     monkeypatch.setenv("HOME", str(tmp_path / "home"))
     monkeypatch.delenv("FOURNINES_IDENTITY", raising=False)
     monkeypatch.setattr("fournines.api.operations.running.connected", lambda opened, *_: nullcontext(

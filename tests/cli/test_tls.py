@@ -24,7 +24,7 @@ from tls_cluster import OWN, certificates_pem, cluster_file, issue, key_pem, wri
 
 @pytest.fixture(autouse=True)
 def own_home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("fournines.api.context.Places", lambda: Paths(labs=tmp_path / "labs"))
+    monkeypatch.setattr("fournines.api.context.Paths", lambda: Paths(labs=tmp_path / "labs"))
     monkeypatch.setenv("HOME", str(tmp_path / "home"))
     monkeypatch.delenv("FOURNINES_IDENTITY", raising=False)
     monkeypatch.setattr("fournines.api.operations.running.connected", lambda opened, *_: nullcontext(

@@ -43,7 +43,7 @@ def everything(tmp_path_factory: pytest.TempPathFactory):
 def test_it_has_all_that_the_release_before_has():
     before = platform_of("2025.1").release
     for table in ("services", "packages", "wsgi", "paths"):
-        assert getattr(RELEASE, table).keys() == getattr(before, table).keys()
+        assert getattr(RELEASE, table).keys() >= getattr(before, table).keys()
 
 
 def test_the_lock_has_every_part_and_nothing_else():

@@ -117,7 +117,7 @@ def cloud(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Cloud:
     monkeypatch.setattr("fournines.api.applying.is_real", lambda *_: False)
     monkeypatch.setattr("fournines.api.operations.running.is_real", lambda *_: False)
     monkeypatch.setattr("fournines.api.inspecting.is_real", lambda *_: False)
-    monkeypatch.setattr("fournines.api.context.Places", lambda: Paths(labs=tmp_path / "labs"))
+    monkeypatch.setattr("fournines.api.context.Paths", lambda: Paths(labs=tmp_path / "labs"))
     monkeypatch.setattr(release_upgrade, "_backup", backup)
     monkeypatch.setattr(wheels, "fetch", nothing)
     monkeypatch.setattr(wheels, "as_file", lambda wheel, folder: WriteFile(f"{folder}/{wheel.name}", b""))

@@ -16,7 +16,8 @@ EXAMPLES = Path(__file__).parents[3] / "examples"
 # From the OpenStack service types authority. Our catalog has Cinder under its alias.
 TYPES = {"glance": "image", "placement": "placement", "cinder": "volumev3", "neutron": "network",
          "nova": "compute", "swift": "object-store", "octavia": "load-balancer", "heat": "orchestration",
-         "gnocchi": "metric", "aodh": "alarming", "masakari": "instance-ha"}
+         "gnocchi": "metric", "aodh": "alarming", "masakari": "instance-ha", "barbican": "key-manager",
+         "designate": "dns"}
 
 
 def parsed(content: bytes) -> configparser.RawConfigParser:

@@ -143,7 +143,7 @@ def test_only_online_members_with_the_clone_are_asked(monkeypatch):
                        f"<resources><clone>{running}</clone></resources></pacemaker-result>"}
     monkeypatch.setattr(guard, "output", lambda program, *_: said[program])
     assert guard.survey() == ({"cmp1": "192.0.2.21"}, {"ctl1"})
-    assert (compute_reach.WATCHDOG, guard.BANS) == (artifacts.WATCHDOG, artifacts.BANS)
+    assert (compute_reach.CONDITION, guard.BANS) == (artifacts.CONDITION, artifacts.BANS)
 
 
 def test_the_default_limit_is_a_quarter_and_at_least_one():

@@ -12,7 +12,7 @@ from fournines.drills.catalog.processes import Process
 from fournines.drills.faults.kinds import cut, power_off
 from fournines.drills.model.drill import Drill, Target
 
-BUILT_IN_CEPH = "built-in Ceph"
+BUILT_IN_CEPH, VOLUME_BACKUPS = "built-in Ceph", "volume backups"
 
 # A * in a unit's name stands for the instance that runs on the target.
 _PROCESSES = (
@@ -35,6 +35,8 @@ _PROCESSES = (
             role=STORAGE),
     *(Process(f"swift-{kind}-server", f"one Swift {kind} server", Target.ONE, f"swift-{kind}.service",
               "swift", role=STORAGE) for kind in ("account", "container", "object")),
+    Process("cinder-backup", "cinder-backup on one controller", Target.ONE, "cinder-backup.service", "api",
+            service=VOLUME_BACKUPS),
     Process("nova-compute", "nova-compute on one compute node", Target.ONE, "nova-compute.service", "compute",
             role=COMPUTE),
     Process("libvirt", "libvirtd on one compute node", Target.ONE, "libvirtd.service", "compute",

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from fournines.blueprint.predicate import Evaluation
 from fournines.cluster.topology import Cluster
-from fournines.drills.catalog.cloud import BUILT_IN_CEPH
+from fournines.drills.catalog.cloud import BUILT_IN_CEPH, VOLUME_BACKUPS
 from fournines.drills.catalog.instances import RECOVERY
 from fournines.drills.clients.endpoints import is_one
 from fournines.drills.model.drill import Drill
@@ -72,6 +72,7 @@ def _services(cluster: Cluster) -> set[str]:
     api = cluster.spec(ApiSpec)
     return {*(api.services if api is not None else ()), *(("qdevice",) if cluster.arbitrated else ()),
             *((BUILT_IN_CEPH,) if not getattr(cluster.layers.get("ceph"), "external", True) else ()),
+            *((VOLUME_BACKUPS,) if api is not None and api.volume_backups else ()),
             *((RECOVERY,) if cluster.remote_nodes else ()),
             *(("qnetd",) if cluster.arbitrators else ()),
             *(("sbd",) if watchdog.entry(cluster) is not None else ()),
