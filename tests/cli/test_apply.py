@@ -202,7 +202,8 @@ def test_events_as_json(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
     events = [json.loads(line) for line in capsys.readouterr().out.splitlines()]
     assert events[0]["event"] == "ApplyBegan"
     assert events[-1] | {"seconds": 0} == {"event": "ApplyEnded", "outcome": "done", "seconds": 0, "done": 19,
-                                           "already": 0, "failed": 0, "skipped": 0, "missing": []}
+                                           "already": 0, "failed": 0, "skipped": 0, "missing": [],
+                                           "skipped_nodes": []}
 
 
 def test_every_apply_is_in_the_journal(file: Path, tmp_path: Path) -> None:

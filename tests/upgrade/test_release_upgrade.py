@@ -151,8 +151,8 @@ def test_the_services_move_in_upstreams_order(cloud, capsys):
              "nova-compute cmp1"]
     assert sorted(order, key=restarts.index) == order
     assert {each.split()[0] for each in restarts if restarts.count(each) > 1} == {
-        "cinder-api", "cinder-scheduler", "cinder-volume", "nova-api", "nova-compute", "nova-conductor",
-        "nova-scheduler"}
+        "cinder-api", "cinder-backup", "cinder-scheduler", "cinder-volume", "nova-api", "nova-compute",
+        "nova-conductor", "nova-scheduler"}
     assert {each.split()[1] for each in cloud.events[-3:]} == {"online_data_migrations"}
     assert (set(cloud.releases().values()), run("plan")) == ({"2026.1"}, 0)
 

@@ -130,6 +130,7 @@ _PACKAGES = {
     "horizon.heat": ("part:heat-dashboard",),
     "swift.rings": ("part:swift", _TRUST),
     "swift.storage": ("part:swift",),
+    "cinder.backup": (),
 }
 _MODULES = {
     **{f"{name}-api": f"{name}.wsgi.api" for name in ("aodh", "cinder", "gnocchi", "heat", "keystone",
