@@ -19,7 +19,7 @@ from fournines.layers.compute.spec import ComputeSpec
 from fournines.layers.layer import Layer, Site
 from fournines.layers.lifecycle import Below, Daemon, Lifecycle, Reset, Restore, Skip, Stop, Upgrade
 
-_READY_S, _REGISTERED_S = 120.0, 600.0
+_READY_S, _REGISTERED_S = 120.0, 1200.0   # under emulation, the agents start for almost ten minutes
 _CHECK_KVM = "compute: check that KVM is available"
 
 
