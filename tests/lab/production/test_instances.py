@@ -15,6 +15,7 @@ from lab.controlplane import ControlPlane
 from lab.exposure import undocumented
 
 MACHINES = ("vm1", "vm2")
+BOOT_S = 1800.0   # emulated
 ON_VLAN = "10.100.0.10"
 BOOT_ID = "cat /proc/sys/kernel/random/boot_id"
 # A host on VLAN 100. Its packets leave the machine with that tag, through eno3.
@@ -104,8 +105,8 @@ def test_a_machine_returns_from_a_power_loss_with_swapped_disks(plane: ControlPl
     assert machine.power is Power.OFF
     assert plane.run("lab", "disk", node, "/dev/sdb", "swap", "--with", "/dev/sda").code == 0
     reset_through_bmc(plane.lab, node, "On")
-    machine.wait_up(600.0)
-    plane.wait_healthy()
+    machine.wait_up(BOOT_S)
+    plane.wait_healthy(BOOT_S)
 
     assert on(plane.lab, node, "findmnt", "-no", "SOURCE", "/") != system
     assert in_guest(plane, address, "cat boot") == boot != in_guest(plane, address, BOOT_ID)
