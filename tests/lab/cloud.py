@@ -44,8 +44,8 @@ def host_of(plane: ControlPlane, server: str = "test") -> str:
     return openstack(plane, "server", "show", server, "-fvalue", "-cOS-EXT-SRV-ATTR:host").strip()
 
 
-def create_instance(plane: ControlPlane) -> str:
-    """Create the instance test with a volume, unless a kept lab has it. Returns its floating IP."""
+def create_instance(plane: ControlPlane, *, with_volume: bool = True) -> str:
+    """Create the instance test, unless a kept lab has it. Returns its floating IP."""
     if known := openstack(plane, "floating", "ip", "list", "-fvalue", "-cFloating IP Address").split():
         return known[0]
     key = plane.file.parent / "key"
@@ -61,13 +61,14 @@ def create_instance(plane: ControlPlane) -> str:
         "router add subnet test test",
         "security group create test",
         "security group rule create --protocol tcp --dst-port 22 test",
-        "volume create --size 1 test",
+        *["volume create --size 1 test"] * with_volume,
         "port create --network test --security-group test test",
         "server create --image test --flavor test --port test --key-name test --wait test",
     ):
         openstack(plane, *command.split())
     floating = json.loads(openstack(plane, "floating", "ip", "create", "--port", "test", "public", "-fjson"))
     in_guest(plane, floating["floating_ip_address"], "true")
-    openstack(plane, "server", "add", "volume", "test", "test")
-    in_guest(plane, floating["floating_ip_address"], "test -b /dev/vdb")   # the attachment is asynchronous
+    if with_volume:
+        openstack(plane, "server", "add", "volume", "test", "test")
+        in_guest(plane, floating["floating_ip_address"], "test -b /dev/vdb")   # it attaches asynchronously
     return floating["floating_ip_address"]
