@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import json
+import re
 
 import pytest
 
@@ -50,7 +50,7 @@ def test_it_runs_under_kvm_with_its_disk_on_osds_of_ceph_volume(plane: ControlPl
     holders = ceph(plane, f"osd map vms rbd_id.{server}_disk")["acting"]
     assert f"{server}_disk" in on(plane.lab, "ctl1", "rbd", "list", "vms").split()
     for node in MACHINES:
-        (osd,) = json.loads(on(plane.lab, node, "ceph-volume", "lvm", "list", "--format=json"))
+        (osd,) = re.findall(r"ceph\.osd_id=(\d+)", on(plane.lab, node, "lvs", "--options=lv_tags"))
         assert int(osd) in holders
 
 
@@ -60,9 +60,11 @@ def test_it_is_on_a_vlan_and_migrates_live(plane: ControlPlane, address: str) ->
         "--provider-segment 100 vlan100",
         "subnet create --network vlan100 --subnet-range 10.100.0.0/24 --gateway none --no-dhcp vlan100",
         f"port create --network vlan100 --security-group test --fixed-ip ip-address={ON_VLAN} vlan100",
-        "server add port test vlan100",
     ):
         openstack(plane, *command.split())
+    if "eth1" not in in_guest(plane, address, "ls /sys/class/net"):
+        # With an emulated compute, the API may give up after a minute while the attachment goes on.
+        plane.run("lab", "run", "--", "openstack", "server", "add", "port", "test", "vlan100")
     assert_reached_on_the_vlan(plane, address)
     source, boot = host_of(plane), in_guest(plane, address, BOOT_ID)
 
