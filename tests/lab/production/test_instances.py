@@ -66,6 +66,9 @@ def test_it_is_on_a_vlan_and_migrates_live(plane: ControlPlane, address: str) ->
         # With an emulated compute, the API may give up after a minute while the attachment goes on.
         plane.run("lab", "run", "--", "openstack", "server", "add", "port", "test", "vlan100")
     assert_reached_on_the_vlan(plane, address)
+    cache = "SELECT network_info FROM nova.instance_info_caches WHERE deleted = 0"
+    eventually(lambda: '"mtu": null' not in on(plane.lab, "ctl1", "mariadb", "-Ne", cache),
+               "Nova has the first port's MTU again", BOOT_S)
     source, boot = host_of(plane), in_guest(plane, address, BOOT_ID)
 
     openstack(plane, "server", "migrate", "--live-migration", "--wait", "test")
