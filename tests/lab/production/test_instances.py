@@ -69,6 +69,9 @@ def test_it_is_on_a_vlan_and_migrates_live(plane: ControlPlane, address: str) ->
     cache = "SELECT network_info FROM nova.instance_info_caches WHERE deleted = 0"
     eventually(lambda: '"mtu": null' not in on(plane.lab, "ctl1", "mariadb", "-Ne", cache),
                "Nova has the first port's MTU again", BOOT_S)
+    # Nova reports a migration as failed if libvirt needs over 30 s to clean up, as on a busy emulated CPU.
+    for unit in ("libvirtd", "systemd-machined"):
+        on(plane.lab, host_of(plane), "systemctl", "set-property", "--runtime", unit, "CPUWeight=10000")
     source, boot = host_of(plane), in_guest(plane, address, BOOT_ID)
 
     openstack(plane, "server", "migrate", "--live-migration", "--wait", "test")
