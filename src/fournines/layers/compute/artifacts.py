@@ -101,6 +101,9 @@ def _nova_config(site: Site, spec: ComputeSpec, node: Node) -> ini.Document:
             # of the events that say that a port is up. OVN connects the port all the same.
             "vif_plugging_is_fatal": False,
             "vif_plugging_timeout": _PORT_EVENT_S,
+            # Off since 2025.1. Attaching a port drops the MTU of an instance's other ports from that cache,
+            # and libvirt then refuses its live migration. Each run refreshes one instance.
+            "heal_instance_info_cache_interval": 60,
             **messaging["DEFAULT"],
         },
         "libvirt": {
