@@ -201,6 +201,14 @@ async def test_a_plan_that_was_saved_without_words_still_applies(world: World, t
     plan_file.refuse_stale(saved, plan)
 
 
+async def test_a_plan_that_was_saved_with_only_the_key_guard_opens(world: World, tmp_path: Path) -> None:
+    plan, path = await world.plan(make_blueprint()), tmp_path / "plan.json"
+    plan_file.save(plan, Path("/srv/cluster.yaml"), path)
+    path.write_text(path.read_text().replace('"precondition":', '"guard":'))
+    assert any(action.precondition for action in plan.actions)
+    assert plan_file.load(path).plan == plan
+
+
 @pytest.mark.parametrize("content", ["", "[]", '{"format": 0}', '{"format": 1, "cluster": 3}', "\x00"])
 def test_a_file_that_is_no_plan_is_refused_with_a_hint(tmp_path: Path, content: str) -> None:
     path = tmp_path / "plan.json"
