@@ -12,6 +12,7 @@ from lab.controlplane import EXAMPLE, ControlPlane, up_and_applied
 
 THIRD_COMPUTE = ("\nlayers:", "\n  - {name: cmp3, roles: [compute], rack: r3, management: 192.168.52.23, "
                               "tunnel: 10.0.53.23}\nlayers:")
+BOOT_ID = "cat /proc/sys/kernel/random/boot_id"
 RENAMED = {"cluster: cloud": "cluster: cloudtest"}
 
 

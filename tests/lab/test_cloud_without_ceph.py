@@ -6,11 +6,10 @@ from collections.abc import Iterator
 
 import pytest
 
-from lab.cloud import create_instance, host_of, in_guest
+from lab.cloud import BOOT_ID, create_instance, host_of, in_guest
 from lab.conftest import on
 from lab.controlplane import EXAMPLE, ControlPlane, up_and_applied
 
-BOOT_ID = "cat /proc/sys/kernel/random/boot_id"
 CHANGES = {
     "cluster: cloud": "cluster: nocephtest",
     "storage, ": "",

@@ -15,12 +15,12 @@ import pytest
 from fournines.drills.analysis.evaluate import HEALTHY_AGAIN
 from fournines.drills.checkers.instances import MOVES, RUNS_ONCE
 from fournines.layers.instances.artifacts import BANS
-from lab.cloud import host_of, in_guest, openstack
+from lab.cloud import BOOT_ID, host_of, in_guest, openstack
 from lab.conftest import on
 from lab.controlplane import EXAMPLE, ControlPlane, up_and_applied
 from lab.test_cloud import COMPUTES, address  # noqa: F401 - address is a fixture
 
-MARK, BOOT_ID = "written-before-the-failure", "cat /proc/sys/kernel/random/boot_id"
+MARK = "written-before-the-failure"
 
 
 @pytest.fixture(scope="module")

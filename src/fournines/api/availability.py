@@ -12,7 +12,7 @@ from fournines.api.context import open_cluster
 from fournines.audit.spof.model import model_of
 from fournines.cluster.topology import Cluster
 from fournines.drills.analysis.spec import Spec, drill_from_data
-from fournines.drills.run.series import is_series, read_series
+from fournines.drills.run.series import run_folders
 from fournines.drills.store.reader import read_run, read_values
 from fournines.drills.store.writer import SPEC, VERDICT
 from fournines.errors import DrillError
@@ -29,7 +29,7 @@ def availability(paths: Sequence[Path], file: Path | None = None) -> Estimate:
     specs: dict[Path, Spec] = {}
     measured: list[Measurement] = []
     left_out: list[LeftOut] = []
-    folders = {folder.resolve(): folder for folder in _run_folders(paths)}
+    folders = {folder.resolve(): folder for folder in run_folders(paths)}
     for resolved, folder in sorted(folders.items(), key=lambda item: item[0].name):   # by time
         if (folder / SPEC).exists() and not (folder / VERDICT).exists():
             left_out.append(LeftOut(resolved.name, "it has no verdict"))
@@ -46,14 +46,6 @@ def availability(paths: Sequence[Path], file: Path | None = None) -> Estimate:
     if not result.services:
         raise DrillError(f"{cluster.name} has no service that a drill's clients use", hint=NAME_THE_FILE)
     return result
-
-
-def _run_folders(paths: Sequence[Path]) -> Iterator[Path]:
-    for path in paths:
-        if is_series(path):
-            yield from (path / item.folder for item in read_series(path).attempts if item.folder)
-        else:
-            yield path
 
 
 def _recorded_cluster(specs: dict[Path, Spec]) -> Cluster:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
@@ -37,12 +37,13 @@ def drill_reevaluate(
     runs/* --write`
     """
     from fournines.drills.model.verdict import merge
+    from fournines.drills.run.series import run_folders
     from fournines.drills.store.reader import read_result
     from fournines.drills.store.reevaluate import reevaluate
     from fournines.report.drill.reevaluation import Reevaluation, show_reevaluation
 
     found = [Reevaluation(read_result(path) if _has_verdict(path) else None, reevaluate(path))
-             for path in _completed(list(_each(runs)))]
+             for path in _completed(list(run_folders(runs)))]
     if write:
         _replace([each.now for each in found])
     verdict = merge("judged again", [each.now.verdict for each in found])
@@ -55,17 +56,6 @@ def drill_reevaluate(
         for each in found:
             show_reevaluation(screen(), each)
     return EXIT_CODES[verdict.truth]
-
-
-def _each(paths: Sequence[Path]) -> Iterator[Path]:
-    """The run folders, with each series expanded."""
-    from fournines.drills.run.series import is_series, read_series
-
-    for path in paths:
-        if is_series(path):
-            yield from (path / item.folder for item in read_series(path).attempts if item.folder)
-        else:
-            yield path
 
 
 def _completed(paths: Sequence[Path]) -> Sequence[Path]:

@@ -9,7 +9,7 @@ import pytest
 from fournines.api.context import open_cluster
 from fournines.lab.drivers.driver import Power
 from lab.ceph import ceph, osd_starts
-from lab.cloud import create_instance, host_of, in_guest, openstack, ssh_words
+from lab.cloud import BOOT_ID, create_instance, host_of, in_guest, openstack, ssh_words
 from lab.conftest import TIMEOUT_S, eventually, on, reset_through_bmc
 from lab.controlplane import ControlPlane
 from lab.exposure import undocumented
@@ -17,7 +17,6 @@ from lab.exposure import undocumented
 MACHINES = ("vm1", "vm2")
 BOOT_S = 1800.0   # emulated
 ON_VLAN = "10.100.0.10"
-BOOT_ID = "cat /proc/sys/kernel/random/boot_id"
 # A host on VLAN 100. Its packets leave the machine with that tag, through eno3.
 FROM_VLAN = f"""set -e
 trap 'ovs-vsctl del-port neighbour; ip netns delete neighbour' EXIT

@@ -12,12 +12,11 @@ from pathlib import Path
 
 import pytest
 
-from lab.cloud import create_instance, in_guest
+from lab.cloud import BOOT_ID, create_instance, in_guest
 from lab.controlplane import ControlPlane
 from lab.test_takeover import released, unpack_release
 
 COMMIT, MARK = "c6e3e032", "written-before-the-upgrade"
-BOOT_ID = "cat /proc/sys/kernel/random/boot_id"
 
 
 @pytest.fixture(scope="module")

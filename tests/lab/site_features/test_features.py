@@ -10,14 +10,14 @@ from pathlib import Path
 import pytest
 
 from fournines.lab.client import client_argv
-from lab.cloud import create_instance, host_of, in_guest, ssh_words
+from lab.cloud import BOOT_ID, create_instance, host_of, in_guest, ssh_words
 from lab.conftest import on
 from lab.controlplane import EXAMPLE, ControlPlane, Done, up_and_applied
 from lab.optional_services import web
 from lab.optional_services.client import CONTROLLERS, NAME, PUBLIC_VIP, client, eventually, openstack, shown
 from lab.site_features import company
 
-MARK, BOOT_ID = "written-by-the-guest", "cat /proc/sys/kernel/random/boot_id"
+MARK = "written-by-the-guest"
 CHANGES = {
     "cluster: cloud": "cluster: sitetest",
     "tunnel: 10.0.53.21}": "tunnel: 10.0.53.21, external: 172.24.4.21}",

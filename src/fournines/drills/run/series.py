@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
@@ -157,3 +157,12 @@ def seeds(planned: Sequence[Planned]) -> str:
     if not drawn:
         return ""
     return str(drawn[0]) if len(set(drawn)) == 1 else f"{min(drawn)} to {max(drawn)}"
+
+
+def run_folders(paths: Iterable[Path]) -> Iterator[Path]:
+    """The run folders, with each series expanded."""
+    for path in paths:
+        if is_series(path):
+            yield from (path / item.folder for item in read_series(path).attempts if item.folder)
+        else:
+            yield path

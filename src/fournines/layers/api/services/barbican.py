@@ -24,8 +24,8 @@ PORT = 9311
 MASTER_KEY = "api.barbican.master-keys"
 BARBICAN_WSGI = uwsgi.Application("barbican", "barbican-api", "", PORT)
 _SECRETS = "/v1/secrets?limit=1"
-# Nova fetches a volume's key with the token of whoever migrates or evacuates the instance. An administrator
-# gains nothing by this rule, because they can give themselves a role in any project.
+# Nova fetches a volume's key with the token of the user who migrates or evacuates the instance. This rule
+# gives an administrator no new power, because they can give themselves a role in any project.
 _POLICY = "\"secret_acl_read\": \"'read':%(target.secret.read)s or role:admin\"\n"
 
 
