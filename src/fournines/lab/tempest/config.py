@@ -18,6 +18,8 @@ SMOKE = rf"(?:\[.*\bsmoke\b.*\]|{'|'.join(_STAND_INS)})"
 PASSWORD_VARIABLES = ("OS_AUTH__ADMIN_PASSWORD", "OS_HEAT_PLUGIN__PASSWORD")
 # Generous, because guests are emulated on a few shared cores. A timeout is no pass criterion here.
 BUILD = {"build_timeout": 600, "build_interval": 3}
+# Without it, Tempest skips every test that names a microversion.
+MICROVERSIONS = {"max_microversion": "latest"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,7 +83,7 @@ def tempest_conf(cloud: Cloud, credentials: Mapping[str, str], guest_user: str, 
                               "gnocchi": "metric" in cloud.services, "barbican": has_barbican},
         "compute": {"image_ref": cloud.images[0], "image_ref_alt": cloud.images[1],
                     "flavor_ref": cloud.flavors[0], "flavor_ref_alt": cloud.flavors[1],
-                    "min_compute_nodes": max(cloud.computes, 1), **BUILD},
+                    "min_compute_nodes": max(cloud.computes, 1), **MICROVERSIONS, **BUILD},
         "compute-feature-enabled": {
             "resize": True, "volume_backed_live_migration": True, "attach_encrypted_volume": has_barbican,
             "block_migration_for_live_migration": local_disks},
@@ -95,7 +97,8 @@ def tempest_conf(cloud: Cloud, credentials: Mapping[str, str], guest_user: str, 
                                     "ipv6_subnet_attributes": True},
         "object-storage": {"reseller_admin_role": "admin"},
         "object-storage-feature-enabled": {"container_sync": False},
-        "volume": {"catalog_type": volume or "block-storage", "storage_protocol": "ceph", **BUILD},
+        "volume": {"catalog_type": volume or "block-storage", "storage_protocol": "ceph", **MICROVERSIONS,
+                   **BUILD},
         "volume-feature-enabled": {"backup": cloud.volume_backups, "extend_attached_volume": True},
         "load_balancer": {"provider": "ovn", "enabled_provider_drivers": "ovn:OVN", "test_with_ipv6": False},
         "heat_plugin": {"auth_url": credentials["OS_AUTH_URL"], "region": credentials["OS_REGION_NAME"],

@@ -30,8 +30,13 @@ def _config(site: Site, node: Node) -> ini.Document:
     sections = {name: section for name, section in glance.sections(site, node).items() if name != "local"}
     return ini.oslo({
         **sections,
-        # With the URL, Nova and Cinder clone a raw image inside Ceph and do not download it.
-        "DEFAULT": {**sections["DEFAULT"], "enabled_backends": "ceph:rbd", "show_image_direct_url": True},
+        "DEFAULT": {
+            **sections["DEFAULT"], "enabled_backends": "ceph:rbd",
+            # With the URL, Nova and Cinder clone a raw image inside Ceph and do not download it.
+            "show_image_direct_url": True,
+            # Nova registers a snapshot by its URL. Reading all of it for a hash blocks a worker until it
+            # fails its health check, and a deletion of the image meanwhile gets a 500.
+            "do_secure_hash": False},
         "glance_store": {"default_backend": "ceph"},
         "ceph": {"rbd_store_pool": backends.ceph_pool(site.cluster, backends.IMAGES_POOL),
                  "rbd_store_user": backends.ceph_user(site.cluster, "glance"),
