@@ -311,3 +311,8 @@ class Cluster:
                    if self.pattern(layer) == "active-passive"}
         taken = any(getattr(settings, "vip", "") == PUBLIC for settings in passive.values())
         return None if taken or "api" in passive else vip
+
+    @property
+    def tenant_vip(self) -> Vip:
+        """The VIP that tenants use."""
+        return self.public_vip or self.service_vip

@@ -140,7 +140,7 @@ def etcdctl(cluster: Cluster, service: str) -> tuple[str, ...]:
 
 def name_servers(cluster: Cluster) -> tuple[str, ...]:
     """The names in the NS records of Designate's zones. By default, the public endpoints' name."""
-    fqdn = (cluster.public_vip or cluster.service_vip).fqdn if cluster.vips else ""
+    fqdn = cluster.tenant_vip.fqdn if cluster.vips else ""
     return spec_of(cluster).name_servers or ((fqdn,) if fqdn else ())
 
 

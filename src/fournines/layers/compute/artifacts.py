@@ -149,7 +149,7 @@ def _disks(cluster: Cluster) -> oslo.Section:
 def _consoles(site: Site, spec: ComputeSpec, node: Node) -> Iterator[tuple[str, oslo.Section]]:
     """``[vnc]`` keeps its address when it is disabled, for the migration of instances that still have it."""
     cluster = site.cluster
-    proxy = f"{cluster.tls.scheme}://{(cluster.public_vip or cluster.service_vip).host}"
+    proxy = f"{cluster.tls.scheme}://{cluster.tenant_vip.host}"
     listening: oslo.Section = {"server_listen": node.management,
                                "server_proxyclient_address": node.management}
     yield "vnc", {**listening, "novncproxy_base_url": f"{proxy}:{backends.CONSOLE_PORT}/vnc_lite.html",

@@ -14,7 +14,7 @@ from fournines.blueprint.ports import Port, Source
 from fournines.blueprint.predicate import Fact, OnEvery
 from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe
-from fournines.cluster.topology import Cluster, Node, Vip
+from fournines.cluster.topology import Cluster, Node
 from fournines.layers.api import units
 from fournines.layers.layer import Site
 
@@ -23,17 +23,13 @@ PORT, MDNS_PORT = 53, 5354
 CATALOG = "catalog.fournines.invalid"
 
 
-def _vip(cluster: Cluster) -> Vip:
-    return cluster.public_vip or cluster.service_vip
-
-
 def _list(items: Iterable[object]) -> str:
     return "{ " + "".join(f"{each}; " for each in dict.fromkeys(items)) + "}"
 
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     """Its configuration and unit. BIND begins to listen on the VIP when the node gets it."""
-    layout, vip = site.distribution.layout, _vip(site.cluster)
+    layout, vip = site.distribution.layout, site.cluster.tenant_vip
     path = f"{layout.bind_config}/fournines.conf"
     controllers = _list(each.management for each in site.cluster.controllers)
     # Its own mini DNS first: that one is up whenever this node is.
@@ -76,7 +72,7 @@ zone "{CATALOG}" {{
 
 def ports(cluster: Cluster) -> Iterator[Port]:
     """Anyone may query the zones, at the VIP or at a controller's own address in its network."""
-    vip = _vip(cluster)
+    vip = cluster.tenant_vip
     for protocol in ("tcp", "udp"):
         for at in (vip, vip.network):
             yield Port(PORT, "DNS", cluster.controllers, at, (Source.ANYONE,), protocol=protocol)
