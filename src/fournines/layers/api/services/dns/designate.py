@@ -64,9 +64,12 @@ def _config(site: Site, node: Node) -> ini.Document:
         "oslo_concurrency": {"lock_path": "/var/lib/designate/lock"},
         "oslo_middleware": {"enable_proxy_headers_parsing": True},
         "service:central": {"workers": settings.spec_of(site.cluster).workers},
-        "service:mdns": {"listen": f"{node.management}:{bind.MDNS_PORT}"},
+        # The default of workers is None, which oslo.service's threading back end refuses.
+        "service:mdns": {"workers": 1, "listen": f"{node.management}:{bind.MDNS_PORT}"},
+        "service:producer": {"workers": 1},
         # A change is active once most servers have it. It waits for a silent one until the retries end.
-        "service:worker": {"threshold_percentage": 51, "poll_timeout": 5, "poll_retry_interval": 3},
+        "service:worker": {"workers": 1, "threshold_percentage": 51, "poll_timeout": 5,
+                           "poll_retry_interval": 3},
         **{name: section for name, section in messaging.items() if name != "DEFAULT"},
     })
 
