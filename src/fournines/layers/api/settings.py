@@ -189,11 +189,11 @@ def own_database(site: Site, account: SqlAccount, node: Node, section: str = "da
     return {f"OS_{section.upper()}__CONNECTION": database_url(site, account, address)}
 
 
-def quiet(requests: str) -> str:
-    """``default_log_levels``: the relevant part of oslo.log's default, with the logger ``requests`` silenced.
+def quiet(requests: str, *others: str) -> str:
+    """``default_log_levels``: the relevant part of oslo.log's default, with the named loggers silenced.
     Health checks would fill the journal, and HAProxy already logs client requests."""
     return ("amqp=WARN,amqplib=WARN,oslo.messaging=INFO,sqlalchemy=WARN,stevedore=WARN,urllib3=WARN,"
-            f"keystonemiddleware=WARN,keystoneauth=WARN,{requests}=WARN")
+            f"keystonemiddleware=WARN,keystoneauth=WARN,{'=WARN,'.join((requests, *others))}=WARN")
 
 
 def messaging(site: Site, account: BrokerAccount) -> Mapping[str, Section]:

@@ -55,16 +55,19 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
 def _config(site: Site, node: Node) -> ini.Document:
     messaging = settings.messaging(site, SERVICE.broker_account)
     return ini.oslo({
-        "DEFAULT": {"use_stderr": True, "default_log_levels": settings.quiet("designate.api"),
-                    "host": node.name, **messaging["DEFAULT"]},
+        "DEFAULT": {"use_stderr": True, "host": node.name, **messaging["DEFAULT"],
+                    "default_log_levels": settings.quiet("designate.api", "designate.heartbeat_emitter"),
+                    # The daemons start their RPC server before they fork. The child then waits this long
+                    # for its threads at every stop, busy or not.
+                    "graceful_shutdown_timeout": 5},
         **SERVICE.database_sections(site),
         "heartbeat_emitter": {"emitter_type": "noop"},   # Designate never marks a silent daemon as down
         "keystone_authtoken": SERVICE.authtoken(site),
         "network_api:neutron": {"endpoint_type": "internalURL"},
         "oslo_concurrency": {"lock_path": "/var/lib/designate/lock"},
         "oslo_middleware": {"enable_proxy_headers_parsing": True},
-        "service:central": {"workers": settings.spec_of(site.cluster).workers},
-        # The default of workers is None, which oslo.service's threading back end refuses.
+        # The default of workers is None, which oslo.service refuses. More than one would get no requests.
+        "service:central": {"workers": 1},
         "service:mdns": {"workers": 1, "listen": f"{node.management}:{bind.MDNS_PORT}"},
         "service:producer": {"workers": 1},
         # A change is active once most servers have it. It waits for a silent one until the retries end.
