@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from fournines.api.context import open_cluster
 from fournines.lab.client import client_argv
 from lab.cloud import BOOT_ID, create_instance, host_of, in_guest, ssh_words
 from lab.conftest import on
@@ -64,7 +65,7 @@ def servers(plane: ControlPlane, tmp_path_factory: pytest.TempPathFactory) -> It
     folder, work = plane.file.parent, tmp_path_factory.mktemp("company")
     commands = (company.directory(folder, work), company.identity_provider(folder, work),
                 company.log_server(work, plane.secrets()["tls.ca"]))
-    with company.running(*(client_argv(plane.lab.cluster, each) for each in commands)):
+    with company.running(*(client_argv(open_cluster(plane.file).cluster, each) for each in commands)):
         eventually(lambda: provider(plane, "configure", f"https://{NAME}:5001/v3/redirect_uri") == "",
                    "Glewlwyd did not start", 2.0)
         yield work
