@@ -29,7 +29,7 @@ def configure(web: httpx.Client, issuer: str, password: str, redirect_uri: str) 
         "allow-non-oidc": True, "auth-type-code-enabled": True, "auth-type-password-enabled": True,
         "auth-type-id-token-enabled": True, "auth-type-token-enabled": False, "auth-type-none-enabled": False,
         "auth-type-client-enabled": False, "auth-type-refresh-enabled": False, "subject-type": "public",
-        "jwks-show": True, "introspection-revocation-allowed": True,
+        "jwks-show": True, "pkce-allowed": True, "introspection-revocation-allowed": True,
         "introspection-revocation-allow-target-client": True,
         "claims": [{"name": "username", "user-property": "username", "type": "string", "mandatory": True}]}
     client = {"confidential": True, "password": password, "redirect_uri": [redirect_uri], "enabled": True,
@@ -53,6 +53,7 @@ def browse(web: httpx.Client, issuer: str, password: str, dashboard: str) -> Non
     form = web.get(f"{dashboard}/auth/login/")
     fields = {"csrfmiddlewaretoken": web.cookies["csrftoken"], "auth_type": "company", "region": "default"}
     page = web.post(form.url, data=fields, headers={"Referer": str(form.url)})
+    assert "callback_url" in page.url.params, f"{page.url}: {page.status_code} {page.text}"
     page = web.get(f"{page.url.params['callback_url']}&g_continue")
     found = re.search(r'(?s)action="(.*?)".*id="token" value="(.*?)"', page.text)
     assert found, f"{page.url}: {page.text}"
