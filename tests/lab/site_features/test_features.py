@@ -213,7 +213,7 @@ def test_the_instance_resolves_its_own_name_and_gets_an_ipv6_address(plane, addr
                      "--ipv6-ra-mode slaac --ipv6-address-mode slaac six")
     openstack(plane, "router add subnet test six")
     solicit = "sudo sh -c 'for n in 1 0; do echo $n >/proc/sys/net/ipv6/conf/eth0/disable_ipv6; done'"
-    ping = "sleep 8; ping -6 -c1 fd00:20::1 && ip -6 address"
+    ping = "sleep 8; ping -6 -c1 fd00:20:: && ip -6 address"   # the gateway has the prefix as its address
     assert "fd00:20:" in in_guest(plane, address, f"{solicit}; {ping}")
 
 
