@@ -74,6 +74,12 @@ def test_the_default_type_exists_before_a_running_api_names_it(opened):
     assert "api: create the volume types" in before
 
 
+def test_a_type_has_the_zone_of_its_back_end(opened):
+    blueprint = opened("volume_backends: {fast: {pool: fast, zone: r1}}").blueprint_with_placeholders()
+    assert [each["extra_specs"] for each in desired(blueprint, "volume types")] == [
+        {"volume_backend_name": "ceph"}, {"volume_backend_name": "fast", "RESKEY:availability_zones": "r1"}]
+
+
 def test_a_pool_gets_its_class_before_it_holds_data(opened):
     classes = ("  ceph:\n", "  ceph:\n    device_classes: {fast: ssd}\n")
     blueprint = opened("volume_backends: {fast: {pool: fast}}", changes=(classes,)

@@ -40,7 +40,7 @@ def volume_types(api: Api, desired: list[Json]) -> Differences:
         draft = f"{name} (incomplete)" if encryption else name
         path = f"/types/{found[draft]['id']}" if draft in found else ""
         if not path:
-            body = {"name": draft, "extra_specs": {"volume_backend_name": each["backend"]}}
+            body = {"name": draft, "extra_specs": each["extra_specs"]}
             yield name, partial(api, "POST", "/types", {"volume_type": body})
         elif not api("GET", f"{path}/encryption"):
             yield name, partial(api, "POST", f"{path}/encryption", {"encryption": encryption})

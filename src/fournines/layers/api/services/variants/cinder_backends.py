@@ -86,11 +86,19 @@ def _location(cluster: Cluster, backend: VolumeBackend) -> Section:
     return {}
 
 
+def _extra_specs(name: str, backend: VolumeBackend) -> dict[str, str]:
+    """Without the zone, Cinder looks for the back end in the default zone, and the volume fails."""
+    zone = {"RESKEY:availability_zones": backend.zone} if backend.zone else {}
+    return {"volume_backend_name": name, **zone}
+
+
 def volume_types(site: Site, api_unit: str) -> tuple[ApiRecords, ...]:
     """With only the built-in back end, Cinder's own default type is enough."""
-    spec, names = settings.spec_of(site.cluster), list(of_cluster(site.cluster))
-    types = [{"name": name, "backend": name} for name in names if spec.volume_backends]
-    encrypted = [{"name": ENCRYPTED_TYPE, "backend": name, "encryption": _LUKS} for name in names[:1]
+    spec = settings.spec_of(site.cluster)
+    plain = [{"name": name, "extra_specs": _extra_specs(name, backend)}
+             for name, backend in of_cluster(site.cluster).items()]
+    types = plain if spec.volume_backends else []
+    encrypted = [{**each, "name": ENCRYPTED_TYPE, "encryption": _LUKS} for each in plain[:1]
                  if "barbican" in spec.services]
     return (ApiRecords("volume types", [*types, *encrypted], "users choose a back end or encryption by type",
                        before_restart=(api_unit,)),) if types or encrypted else ()
