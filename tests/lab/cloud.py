@@ -47,8 +47,9 @@ def host_of(plane: ControlPlane, server: str = "test") -> str:
 
 def create_instance(plane: ControlPlane, *, with_volume: bool = True) -> str:
     """Create the instance test, unless a kept lab has it. Returns its floating IP."""
-    if known := openstack(plane, "floating", "ip", "list", "-fvalue", "-cFloating IP Address").split():
-        return known[0]
+    floating_ips = ("floating", "ip", "list", "-fvalue", "-cFloating IP Address")
+    if openstack(plane, *floating_ips).strip():
+        return openstack(plane, *floating_ips, "--port", "test").strip()
     key = plane.file.parent / "key"
     subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key], check=True)
     image = plane.run("lab", "guest-image").out.strip()

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
@@ -194,16 +195,16 @@ def test_qos_a_trunk_and_port_forwarding(plane: ControlPlane, address: str) -> N
 
     inside = shown(plane, "port show test")["fixed_ips"][0]["ip_address"]
     shared = shown(plane, "floating ip create public")["floating_ip_address"]
-    openstack(plane, f"floating ip unset --port {address}")   # a port has one or the other
-    rule = shown(plane, f"floating ip port forwarding create --port test --internal-ip-address {inside} "
-                        f"--internal-protocol-port 22 --external-protocol-port 2222 --protocol tcp {shared}")
-    try:
+    with ExitStack() as undo:
+        openstack(plane, f"floating ip unset --port {address}")   # a port has one or the other
+        undo.callback(openstack, plane, f"floating ip set --port test {address}")
+        undo.callback(openstack, plane, f"floating ip delete {shared}")
+        rule = shown(plane, f"floating ip port forwarding create --port test --internal-ip-address {inside} "
+                            "--internal-protocol-port 22 --external-protocol-port 2222 --protocol tcp "
+                            f"{shared}")
+        undo.callback(openstack, plane, f"floating ip port forwarding delete {shared} {rule['id']}")
         ssh, *rest = ssh_words(plane, shared, "echo reached")
         eventually(lambda: client(plane, ssh, "-p2222", *rest) == "reached", "the forwarded port", 3.0)
-    finally:
-        openstack(plane, f"floating ip port forwarding delete {shared} {rule['id']}")
-        openstack(plane, f"floating ip delete {shared}")
-        openstack(plane, f"floating ip set --port test {address}")
 
 
 def test_the_instance_resolves_its_own_name_and_gets_an_ipv6_address(plane, address) -> None:
