@@ -16,6 +16,7 @@ import cluster_file
 import commands
 import invariants
 import layout
+import monitoring
 import ports
 import services
 import timers
@@ -29,6 +30,7 @@ PAGES: Mapping[str, Callable[[Example], str]] = {
     "invariants.md": invariants.page,
     "audit-rules.md": lambda example: audit_rules.page(),
     "layout-on-nodes.md": layout.page,
+    "monitoring.md": monitoring.page,
     "ports.md": lambda example: ports.page(),
 }
 

@@ -56,7 +56,7 @@ def _section(words: str, command: TyperCommand) -> Iterator[str]:
 def _split(text: str) -> tuple[str, list[str]]:
     """Split a help text into its prose and the example commands of its last paragraph."""
     about, found, examples = text.rpartition("\n\nExample")
-    return (about, re.findall(r"`([^`]+)`", examples)) if found else (text, [])
+    return (about, re.findall(r"`([^`]+)`", " ".join(examples.split()))) if found else (text, [])
 
 
 def _options(command: TyperCommand | TyperGroup) -> Iterator[tuple[str, str]]:

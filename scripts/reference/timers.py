@@ -19,6 +19,7 @@ from fournines.cluster.timers import (
     smallest_target_s,
     tolerated_stalls,
 )
+from fournines.cluster.timers.overrides import ALIASES
 from fournines.cluster.timers.timer import shown
 from fournines.cluster.topology import Cluster
 from fournines.errors import ClusterFileError
@@ -44,6 +45,8 @@ def page(cluster: Cluster) -> str:
         f"`recover_within: {timers.target_s:g}s`. For yours: `fournines render FILE --explain`. "
         "[Timers](../explanation/timers.md) explains them and how to override one.",
         "## Values", *_values(timers),
+        "## Plain names", "`overrides` accepts both names.",
+        table(("plain name", "timer"), ((code(plain), code(name)) for plain, name in ALIASES.items())),
         "## What a failure costs",
         "The gap that a client can see, as a sum of consecutive timeouts. A gap below *at least* means that "
         "the failure had no effect. A gap above *at most* means that something else also failed.",

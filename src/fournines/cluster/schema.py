@@ -232,7 +232,7 @@ class TlsSection(Section):
         description="The certificate of the public VIP. It must cover its fqdn, or else its address.")
     internal: Annotated[CertificateEntry, keys.CERTIFICATE] = Field(
         default=None, examples=["generated"],
-        description="The certificate of the internal API endpoints. It must cover the VIP's address.")
+        description="The certificate of the internal VIP. It must cover its fqdn, or else its address.")
     backends: Annotated[bool | None, keys.BACKENDS] = Field(
         default=None, description="Also encrypt the traffic behind the VIPs, with the generated CA. The "
                                   "default is true, except on zed, which does not support it.")

@@ -16,7 +16,7 @@ from fournines.report.cluster.poll import Poll
 
 ROOT = Path(__file__).parents[3]
 MONITORING = ROOT / "monitoring"
-PAGE = ROOT / "docs" / "how-to" / "monitor.md"
+PAGE = ROOT / "docs" / "reference" / "monitoring.md"
 promtool = pytest.mark.tool("promtool", "prometheus")
 
 

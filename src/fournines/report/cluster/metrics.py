@@ -1,4 +1,4 @@
-"""A poll as Prometheus metrics. ``docs/how-to/monitor.md`` lists them."""
+"""A poll as Prometheus metrics. ``docs/reference/monitoring.md`` is generated from them."""
 
 from __future__ import annotations
 
@@ -112,8 +112,9 @@ class Metrics(Collector):
     def _storage(self, status: Status) -> Iterator[Metric]:
         for name, text in (("used_bytes", "Space in use, with all replicas."),
                            ("size_bytes", "The size of all working disks."),
-                           ("fullest_ratio", "How full the fullest disk is."),
-                           ("absorbs_node_loss", "1 if the other nodes have room for any one's replicas.")):
+                           ("fullest_ratio", "How full the fullest disk is, from 0 to 1."),
+                           ("absorbs_node_loss", "1 if the other nodes have room for any one's replicas. "
+                                                 "Absent if no node's can be rebuilt.")):
             yield self._gauge(f"storage_{name}", text, ("storage",),
                               (((each.name,), value) for each in status.storage
                                if (value := getattr(each, name)) is not None))
