@@ -20,7 +20,7 @@ from pathlib import Path
 from fournines.cluster.document import MOST_BYTES, Data, Document, Problem, read_document
 from fournines.cluster.topology import Cluster
 from fournines.drills.analysis.expectation import FORMS, parse
-from fournines.drills.catalog import DRILLS, FAMILIES, NAMED, plain_name
+from fournines.drills.catalog import DRILLS, FAMILIES, NAMED
 from fournines.drills.model.drill import BEYOND_A_LAB, Capability
 from fournines.drills.run.preflight import why_not_of
 from fournines.drills.run.retarget import ROLES
@@ -73,6 +73,19 @@ def _of(name: str, summary: str, *drills: str) -> Suite:
     return Suite(name, tuple(map(Item, drills)), summary)
 
 
+_FAMILY_SUMMARIES = {
+    "processes": "a service is killed, hangs, stops or restarts",
+    "attendants": "auxiliary daemons, which clients should not notice",
+    "links": "cut links and partitions",
+    "machines": "a node loses power, freezes or lacks CPU",
+    "resources": "packet loss, CPU, memory, disks, wrong settings and clocks",
+    "pacemaker": "Corosync, Pacemaker, fencing and disk faults",
+    "arbitrator": "loss of the quorum device; nothing may move",
+    "cascades": "a second fault during the recovery",
+    "rolling": "restarts of one controller at a time",
+    "cloud": "OVN, Ceph, Swift, etcd and the computes' daemons",
+    "instances": "loss of a compute, with instance recovery",
+}
 SUITES: Mapping[str, Suite] = {suite.name: suite for suite in (
     _of("smoke", "one drill of each kind, in five minutes",
         "kill-keystone", "hang-database-writer", "cut-management-of-vip-holder", "power-off-vip-holder"),
@@ -82,8 +95,8 @@ SUITES: Mapping[str, Suite] = {suite.name: suite for suite in (
                      if not drill.needs & BEYOND_A_LAB and not drill.is_orderly))),
     _of("maintenance", "graceful stops and restarts", *(
         name for name, drill in DRILLS.items() if drill.is_orderly)),
-    *(_of(family, f"this family: {', '.join(plain_name(drill.name) for drill in drills[:3])} ...",
-          *(drill.name for drill in drills)) for family, drills in FAMILIES.items()),
+    *(_of(family, _FAMILY_SUMMARIES[family], *(drill.name for drill in drills))
+      for family, drills in FAMILIES.items()),
 )}
 SUITE_ALIASES: Mapping[str, str] = {"auxiliary": "attendants"}
 """Plain names for built-in suites."""
