@@ -61,7 +61,7 @@ def test_an_unknown_or_unreachable_node_is_refused(boots, world, capsys, command
 
 
 def test_each_node_reboots_while_only_it_is_drained(boots) -> None:
-    assert run("reboot") == 1   # nobody confirmed
+    assert run("reboot") == 1   # not confirmed
     assert run("reboot", "--dry-run") == 2
     assert boots.seen == []
     assert run("reboot", "--yes") == 0

@@ -56,10 +56,10 @@ def command(opened: api.Opened, operation: Operation, **flags: bool) -> int:
 
 
 def test_stages_run_in_order_with_an_apply_among_them(opened, world, capsys) -> None:
-    async def look(context: Context) -> None:
+    async def inspect(context: Context) -> None:
         context.result["ready"] = world.ready("ctl1")
 
-    assert command(opened, rebuild(Local("look", look), Apply()), as_json=True) == 0
+    assert command(opened, rebuild(Local("look", inspect), Apply()), as_json=True) == 0
     events = [json.loads(line) for line in capsys.readouterr().out.splitlines()]
     assert [each["title"] for each in events if each["event"] == "StageBegan"] == [
         "stop ctl1", "look", "apply the cluster file"]

@@ -20,7 +20,7 @@ from fournines.nodes.pipe import PipeNode
 from fournines.nodes.transport import CommandTransport
 
 CFG = "listen a\n server a 10.0.0.1:80 check\n server b 10.0.0.2:80\n"
-NOBODY = 65534
+PLAIN_UID = 65534
 
 
 @pytest.fixture
@@ -152,7 +152,7 @@ async def test_another_user_is_told_what_it_may_not_read(etc: Path) -> None:
     for above in (etc, *etc.parents):
         if above.is_relative_to("/tmp") and above != Path("/tmp"):
             above.chmod(0o755)
-    become = (f"import os, sys; os.setgroups([]); os.setgid({NOBODY}); os.setuid({NOBODY}); "
+    become = (f"import os, sys; os.setgroups([]); os.setgid({PLAIN_UID}); os.setuid({PLAIN_UID}); "
               "os.execv('/usr/bin/python3', sys.argv[1:])")
     node = PipeNode(CommandTransport("ctl1", (sys.executable, "-c", become)))
     try:

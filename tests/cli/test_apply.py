@@ -188,12 +188,12 @@ def test_an_apply_continues_when_its_output_is_closed(file: Path, world: World, 
     """Ctrl-C on `apply | tee` ends tee at once, while Fournines must finish its running commands."""
     reader, writer = os.pipe()
     os.close(reader)
-    with os.fdopen(writer, "w", buffering=1) as nobody:
-        monkeypatch.setattr(sys, "stdout", nobody)
+    with os.fdopen(writer, "w", buffering=1) as unread:
+        monkeypatch.setattr(sys, "stdout", unread)
         run("apply", file, *how)
         monkeypatch.undo()
         with suppress(BrokenPipeError):
-            nobody.close()
+            unread.close()
     assert all(world.ready(name) for name in world.nodes)
 
 
@@ -290,8 +290,8 @@ def test_status_and_verify(file: Path, world: World, capsys: pytest.CaptureFixtu
 def test_verify_waits_until_healthy_and_reports_what_is_unmet(
         file: Path, world: World, capsys: pytest.CaptureFixture[str]) -> None:
     run("apply")
-    looks = iter((False, False, True))
-    world.nodes["ctl2"].script(STATE, lambda _request: {"state": "ready" if next(looks) else "joining"})
+    polls = iter((False, False, True))
+    world.nodes["ctl2"].script(STATE, lambda _request: {"state": "ready" if next(polls) else "joining"})
     capsys.readouterr()
     assert run("verify", "--wait", "20s") == 0
     told = capsys.readouterr()

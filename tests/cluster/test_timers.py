@@ -29,7 +29,7 @@ from fournines.errors import ClusterFileError
 
 GOLDEN = Path(__file__).parent / "golden"
 LAYERS = ("host", "database", "messaging", "cache", "loadbalancer", "images", "api")
-PROMISES = st.integers(min_value=340, max_value=60_000).map(lambda hundredths: hundredths / 100)
+TARGETS = st.integers(min_value=340, max_value=60_000).map(lambda hundredths: hundredths / 100)
 
 
 def cluster(recover_within_s: float = 5.0, *, controllers: int = 3, layers: tuple[str, ...] = LAYERS,
@@ -75,7 +75,7 @@ def test_the_explanation_matches_the_golden_file(
     as_recorded(GOLDEN / f"timers-{target_verdict}s.txt", "\n".join(lines) + "\n")
 
 
-@given(PROMISES)
+@given(TARGETS)
 @settings(max_examples=300, deadline=None)
 def test_every_single_failure_ends_within_the_target(target_verdict: float) -> None:
     timers = derive(cluster(target_verdict))
@@ -84,7 +84,7 @@ def test_every_single_failure_ends_within_the_target(target_verdict: float) -> N
     assert timers.warnings == ()
 
 
-@given(PROMISES, PROMISES)
+@given(TARGETS, TARGETS)
 @settings(max_examples=300, deadline=None)
 def test_a_longer_target_never_shortens_a_timer_or_a_chain(one: float, other: float) -> None:
     short, long = derive(cluster(min(one, other))), derive(cluster(max(one, other)))
@@ -94,7 +94,7 @@ def test_a_longer_target_never_shortens_a_timer_or_a_chain(one: float, other: fl
     assert [one.name for one, other in both if other.upper_s < one.upper_s - 1e-9] == []
 
 
-@given(PROMISES)
+@given(TARGETS)
 @settings(max_examples=200, deadline=None)
 def test_half_a_second_without_cpu_is_no_failure(target_verdict: float) -> None:
     """Except for a Keepalived that stalls alone: the quorum daemon must act half an advert before the peers.
@@ -108,13 +108,13 @@ def test_a_member_of_galera_stalls_no_longer_than_its_peers_keep_their_links() -
     assert stall.seconds == 0.7   # gmcast.peer_timeout is 1 s, and the last message may be 0.3 s old
 
 
-@given(PROMISES)
+@given(TARGETS)
 @settings(max_examples=200, deadline=None)
 def test_a_lost_syn_is_retransmitted_before_the_sql_connect_times_out(target_verdict: float) -> None:
     assert derive(cluster(target_verdict)).seconds("oslo.db.connect_timeout") > FIRST_SYN_S
 
 
-@given(PROMISES)
+@given(TARGETS)
 @settings(max_examples=200, deadline=None)
 def test_values_have_the_granularity_of_their_components(target_verdict: float) -> None:
     timers = derive(cluster(target_verdict))
@@ -128,14 +128,14 @@ def test_values_have_the_granularity_of_their_components(target_verdict: float) 
     assert [name for name in durations if timers.ms(name) != pytest.approx(timers.seconds(name) * 1000)] == []
 
 
-@given(PROMISES)
+@given(TARGETS)
 @settings(max_examples=200, deadline=None)
 def test_cache_clients_wait_until_haproxy_has_left_a_hung_memcached(target_verdict: float) -> None:
     timers = derive(cluster(target_verdict))
     assert timers.seconds("oslo.cache.socket_timeout") > marked_down(timers, "cache", "hung").upper_s
 
 
-@given(PROMISES)
+@given(TARGETS)
 @settings(max_examples=100, deadline=None)
 def test_no_target_cuts_slow_work(target_verdict: float) -> None:
     timers = derive(cluster(target_verdict))
@@ -145,7 +145,7 @@ def test_no_target_cuts_slow_work(target_verdict: float) -> None:
     assert timers.seconds("oslo.auth.http_timeout") >= 20
 
 
-@given(PROMISES.filter(lambda target_verdict: target_verdict >= 9))
+@given(TARGETS.filter(lambda target_verdict: target_verdict >= 9))
 @settings(max_examples=100, deadline=None)
 def test_the_broker_drops_consumers_of_a_lost_node_within_the_target(target_verdict: float) -> None:
     assert 3 * derive(cluster(target_verdict)).seconds("oslo.messaging.heartbeat_timeout") <= target_verdict
@@ -290,7 +290,7 @@ def test_less_than_the_token_is_enough_for_two_and_too_little_for_three() -> Non
     assert refused.endswith("corosync.consensus is 40ms: write at least 0.05s")
 
 
-@given(PROMISES.filter(lambda target_verdict: target_verdict >= 20), st.sampled_from((2, 3)))
+@given(TARGETS.filter(lambda target_verdict: target_verdict >= 20), st.sampled_from((2, 3)))
 def test_drbd_detects_a_lost_peer_no_later_than_corosync(target_verdict: float, controllers: int) -> None:
     """DRBD refuses a promotion while it is connected to a primary. It pings after one to two intervals of
     whole seconds. Below a 30 s target two may be too long, but by less than fencing takes."""
@@ -309,7 +309,7 @@ def arbitrated(recover_within_s: float, **overrides: str) -> Cluster:
     return replace(pair, nodes=(*pair.nodes, alone))
 
 
-@given(PROMISES.filter(lambda target_verdict: target_verdict >= 15))
+@given(TARGETS.filter(lambda target_verdict: target_verdict >= 15))
 def test_an_arbitrator_is_never_waited_for(target_verdict: float) -> None:
     """It drops a silent member no later than the others, and its heartbeat is at least its minimum of 1 s."""
     timers = derive(arbitrated(target_verdict))

@@ -16,7 +16,7 @@ from drills.made_up import (
     Namespace,
     Service,
     Unit,
-    looks_for_traces,
+    checks_for_traces,
     unit_on,
 )
 from drills.servers import RABBITMQ, Server, mariadb, rabbitmq
@@ -99,7 +99,7 @@ def env(namespaces: dict[str, Namespace], machine: MadeUpMachine, service: Servi
 
     fakes = {name: FakeNode(name) for name in namespaces}
     for fake in fakes.values():
-        fake.script(lambda request: isinstance(request, Run) and looks_for_traces(request.argv), NO_TRACES)
+        fake.script(lambda request: isinstance(request, Run) and checks_for_traces(request.argv), NO_TRACES)
     return Environment(cluster, {name: node.transport() for name, node in namespaces.items()}, fakes, healthy,
                        lambda run: ClientSettings("127.0.0.1", tcp_port=service.port, periods_s={TCP: 0.05}),
                        machines={"ctl1": machine}, can=frozenset(Capability),

@@ -227,7 +227,7 @@ CUT, HANG = brief("cut-management-of-vip-holder"), brief("hang-haproxy-on-vip-ho
 NO_TRACES: Reply = {"rc": 0, "stdout": "", "stderr": ""}
 
 
-def looks_for_traces(argv: Sequence[str]) -> bool:
+def checks_for_traces(argv: Sequence[str]) -> bool:
     """Whether a command looks for what a drill has left behind."""
     return argv[0] in ("nft", "find", "journalctl", "df") or "list-units" in argv
 
@@ -257,7 +257,7 @@ class Unit:
         return self._run(request.argv)
 
     def _run(self, argv: tuple[str, ...]) -> Reply:
-        if looks_for_traces(argv):
+        if checks_for_traces(argv):
             return NO_TRACES
         if argv[0] == "systemd-run":
             self.said.append("arm")

@@ -84,7 +84,7 @@ class Relay:
         self._hangs = False
         self.port = free_port()
 
-    async def mend(self) -> None:
+    async def repair(self) -> None:
         self._server = await asyncio.start_server(self._serve, "127.0.0.1", self.port)
 
     def hang(self) -> None:

@@ -11,8 +11,8 @@ from fournines.engine.wait import wait_until
 from fournines.errors import GateTimeout, Interrupted
 
 
-class Looks:
-    """Answers one judgement after the other, then the last for ever."""
+class Polls:
+    """Returns one evaluation after the other, then repeats the last."""
 
     def __init__(self, *evaluations: Evaluation) -> None:
         self.evaluations, self.count = list(evaluations), 0
@@ -27,21 +27,21 @@ UNKNOWN = Evaluation(None, "no answer")
 
 
 async def test_it_returns_as_soon_as_the_condition_holds() -> None:
-    looks = Looks(UNKNOWN, JOINING, SYNCED)
-    assert await wait_until(looks, "the member", 5) is SYNCED
-    assert looks.count == 3
+    polls = Polls(UNKNOWN, JOINING, SYNCED)
+    assert await wait_until(polls, "the member", 5) is SYNCED
+    assert polls.count == 3
 
 
 async def test_each_new_reason_is_reported_once() -> None:
     seen: list[str] = []
-    looks = Looks(UNKNOWN, UNKNOWN, JOINING, SYNCED)
-    await wait_until(looks, "the member", 5, progress=lambda last, elapsed_s: seen.append(last))
+    polls = Polls(UNKNOWN, UNKNOWN, JOINING, SYNCED)
+    await wait_until(polls, "the member", 5, progress=lambda last, elapsed_s: seen.append(last))
     assert seen == ["no answer", "state is Joining"]
 
 
 async def test_a_timeout_reports_what_was_found() -> None:
     with pytest.raises(GateTimeout, match=r"after 0\.01 s\nexpected: the member\nfound: state is Joining"):
-        await wait_until(Looks(JOINING), "the member", 0.01)
+        await wait_until(Polls(JOINING), "the member", 0.01)
 
 
 async def test_a_hanging_poll_times_out() -> None:
@@ -54,29 +54,29 @@ async def test_a_hanging_poll_times_out() -> None:
 
 
 async def test_it_polls_at_least_once() -> None:
-    assert await wait_until(Looks(SYNCED), "the member", 0.001) is SYNCED
+    assert await wait_until(Polls(SYNCED), "the member", 0.001) is SYNCED
 
 
 async def test_an_interrupt_stops_it_between_polls() -> None:
     stop = asyncio.Event()
     stop.set()
-    looks = Looks(JOINING)
+    polls = Polls(JOINING)
     with pytest.raises(Interrupted):
-        await wait_until(looks, "the member", 60, stop=stop)
-    assert looks.count == 1
+        await wait_until(polls, "the member", 60, stop=stop)
+    assert polls.count == 1
 
 
 async def test_slow_polls_are_spaced_out(
         monkeypatch: pytest.MonkeyPatch) -> None:
     """A poll that takes 2 s runs every 10 s, and more often at first."""
-    now_s, looks_at, looking_s = 0.0, list[float](), 2.0
+    now_s, poll_times, probe_s = 0.0, list[float](), 2.0
     loop = asyncio.get_running_loop()
     monkeypatch.setattr(loop, "time", lambda: now_s)
 
-    async def look() -> Evaluation:
+    async def poll() -> Evaluation:
         nonlocal now_s
-        looks_at.append(now_s)
-        now_s += looking_s
+        poll_times.append(now_s)
+        now_s += probe_s
         return JOINING
 
     async def pause(pause_s: float, stop: asyncio.Event | None) -> None:
@@ -85,13 +85,13 @@ async def test_slow_polls_are_spaced_out(
 
     monkeypatch.setattr(wait, "_pause", pause)
     with pytest.raises(GateTimeout):
-        await wait_until(look, "the member", 120)
-    intervals = [later - earlier for earlier, later in pairwise(looks_at)]
+        await wait_until(poll, "the member", 120)
+    intervals = [later - earlier for earlier, later in pairwise(poll_times)]
     assert intervals[0] == pytest.approx(2.2)
     assert intervals[-2] == pytest.approx(10.0)
     assert sorted(intervals[:-1]) == intervals[:-1]
-    looks_at.clear()
-    now_s, looking_s = 0.0, 0.01
+    poll_times.clear()
+    now_s, probe_s = 0.0, 0.01
     with pytest.raises(GateTimeout):
-        await wait_until(look, "the member", 20)
-    assert max(later - earlier for earlier, later in pairwise(looks_at)) == pytest.approx(1.01)
+        await wait_until(poll, "the member", 20)
+    assert max(later - earlier for earlier, later in pairwise(poll_times)) == pytest.approx(1.01)

@@ -103,10 +103,10 @@ async def test_owner_and_mode_of_files_and_directories(node: PipeNode, tmp_path:
                 WriteFile(str(file), b"s", 0o400, "daemon", "nogroup")]
     assert await node.ask(requests) == [{"changed": True}, {"changed": True}]
     assert await node.ask(requests) == [{"changed": False}, {"changed": False}]
-    nobody = grp.getgrnam("nogroup").gr_gid
+    nogroup = grp.getgrnam("nogroup").gr_gid
     for path, mode in ((directory, 0o2750), (file, 0o400)):
         seen = path.stat()
-        assert (stat.S_IMODE(seen.st_mode), seen.st_gid) == (mode, nobody)
+        assert (stat.S_IMODE(seen.st_mode), seen.st_gid) == (mode, nogroup)
         assert seen.st_uid == pwd.getpwnam("daemon").pw_uid
 
 

@@ -42,11 +42,11 @@ async def test_http_get_of_a_silent_a_refusing_and_a_nonsensical_peer(node: Pipe
     async with await serve(b"") as server:
         reason = await refused(node, HttpGet(f"http://127.0.0.1:{port_of(server)}/", timeout_s=0.3))
         assert "no full answer within 0.3 s" in reason
-    assert "refused" in await refused(node, HttpGet(f"http://127.0.0.1:{port_of_nobody()}/"))
+    assert "refused" in await refused(node, HttpGet(f"http://127.0.0.1:{closed_port()}/"))
     assert "is not an HTTP address" in await refused(node, HttpGet("file:///etc/passwd"))
 
 
-def port_of_nobody() -> int:
+def closed_port() -> int:
     with socket.socket() as free:
         free.bind(("127.0.0.1", 0))
         return int(free.getsockname()[1])
@@ -56,7 +56,7 @@ async def test_tcp_connect(node: PipeNode) -> None:
     async with await serve(b"x") as server:
         reply = await mapping(node, TcpConnect("127.0.0.1", port_of(server)))
         assert (reply["open"], reply["error"]) == (True, "")
-    reply = await mapping(node, TcpConnect("127.0.0.1", port_of_nobody()))
+    reply = await mapping(node, TcpConnect("127.0.0.1", closed_port()))
     assert (reply["open"], reply["error"]) == (False, "Connection refused")
 
 

@@ -106,7 +106,7 @@ def counted_transport(tmp_path: Path) -> tuple[PipeNode, Path]:
 async def test_the_first_request_uses_the_early_connection(tmp_path: Path) -> None:
     node, log = counted_transport(tmp_path)
     node.approach()
-    await until(log.exists)   # nobody has asked anything yet
+    await until(log.exists)   # no request has been sent yet
     assert [await node.ask([counting(n)]) for n in range(3)] == [[echoed(n)] for n in range(3)]
     assert len(log.read_text().splitlines()) == 1
     await node.close()

@@ -26,7 +26,7 @@ def told(node: Node) -> Path:
     return told
 
 
-def look(node: Node, told: Path, *hosts: str) -> str:
+def monitor(node: Node, told: Path, *hosts: str) -> str:
     """The attribute's new value after one monitor run."""
     asked = {"host_list": " ".join(hosts), "name": "reached", "timeout": 1, "dampen": 8}
     assert node.run("reach", "start", within=ALONE, **asked).code == 0
@@ -45,7 +45,7 @@ def look(node: Node, told: Path, *hosts: str) -> str:
 @pytest.mark.root
 def test_one_more_or_less_changes_nothing_while_enough_answer(tool: str, node: Node, told: Path,
                                                               hosts: tuple[str, ...], value: str) -> None:
-    assert look(node, told, *hosts) == value
+    assert monitor(node, told, *hosts) == value
 
 
 @pytest.mark.root

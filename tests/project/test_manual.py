@@ -36,7 +36,7 @@ class Recorder:
 def test_the_tutorial_creates_the_instance_as_the_lab_does(tmp_path):
     lab = Recorder(tmp_path)
     create_instance(lab)
-    _look_for_an_instance, *creating = (
+    _lookup, *creating = (
         [word for word in words[words.index("openstack") + 1:] if word != "-fjson"]
         for words in lab.commands if "openstack" in words)
     assert tutorial_commands("openstack") == creating

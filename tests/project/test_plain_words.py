@@ -102,6 +102,16 @@ def test_no_identifier_or_message_has_a_private_word():
     assert not found
 
 
+def test_no_comment_in_any_language_has_a_private_word():
+    shipped = [path for path in (ROOT / "src" / "fournines").rglob("*")
+               if path.is_file() and path.suffix in {"", ".py", ".erl", ".lua", ".sh", ".service", ".conf"}]
+    comments = {path: re.findall(r"(?m)(?:^|\s)(?:#|%%|--) (.*)", path.read_text(encoding="utf-8"))
+                for path in shipped if path.name != "_aliases.py"}
+    assert any(lines for path, lines in comments.items() if path.suffix == ".erl")
+    assert not {str(path.relative_to(ROOT)): found for path, lines in comments.items()
+                if (found := private_words("\n".join(lines)))}
+
+
 def test_private_words_are_found_in_identifiers_and_log_messages():
     tree = ast.parse("def f(in_good_order): print(f'{SshDoor.WAS_SWOLLEN} is deaf', recommended)")
     assert {*filter(is_private, identifiers(tree))} == {"in_good_order", "SshDoor", "WAS_SWOLLEN"}

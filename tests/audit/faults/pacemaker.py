@@ -16,7 +16,7 @@ GROUP = IP + WEB + "group g ip web\n"
 FOUND = IP.replace("\n", "  <--\n") + WEB + "group g ip web\n"
 RINGS = "nodelist {\n" + "".join(
     f" node {{\n  ring0_addr: 10.0.0.{n}\n  ring1_addr: 10.0.1.{n}\n }}\n" for n in (1, 2, 3)) + "}\n"
-LOOK = ("primitive p ocf:pacemaker:ping params host_list=10.0.0.1 op monitor interval=10s timeout=60s\n"
+PING = ("primitive p ocf:pacemaker:ping params host_list=10.0.0.1 op monitor interval=10s timeout=60s\n"
         "clone cp p\n")
 DRBD = ("primitive d ocf:linbit:drbd params drbd_resource=r \\\n"
         " op start timeout=240s op stop timeout=100s op promote timeout=90s op demote timeout=90s \\\n"
@@ -138,7 +138,7 @@ FAULTS = (
         "PCM024"),
     crm("primitive a systemd:a\nprimitive b ocf:openstack:nova-api\ngroup g a b  <--\n", GROUP, "PCM025"),
     crm("primitive i IPaddr2 ip=1.1.1.1 op monitor interval=30s  <--\n", IP, "PCM028"),
-    Fault("PCM029", {"corosync": RINGS, "crm": FOUND}, {"corosync": RINGS, "crm": GROUP + LOOK}),
+    Fault("PCM029", {"corosync": RINGS, "crm": FOUND}, {"corosync": RINGS, "crm": GROUP + PING}),
     Fault("PCM029", {"corosync": "totem {\n interface {\n }\n interface {\n }\n}\n", "crm": FOUND},
           {"corosync": "totem {\n interface {\n }\n}\n", "crm": GROUP}),
     crm(MOUNTED.replace("40s", "40s  <--"), DISC, "FSY001"),

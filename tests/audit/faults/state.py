@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from tests.audit.planting import Fault
 
-WELL = ('<pacemaker-result><summary>\n<current_dc present="true" name="n1" with_quorum="true"/>\n</summary>\n'
+GOOD = ('<pacemaker-result><summary>\n<current_dc present="true" name="n1" with_quorum="true"/>\n</summary>\n'
         '<nodes>\n<node name="n1" online="true"/>\n<node name="n2" online="true"/>\n</nodes>\n<resources>\n'
         '<resource id="vip" role="Started" active="true" managed="true"><node name="n1"/></resource>\n'
         '<clone id="c"><resource id="ping" role="Started" active="true" managed="true"/>\n'
@@ -16,11 +16,11 @@ FENCED = '<fence_event target="{}" action="reboot" status="{}"/>{}\n'
 
 def mon(broken: dict[str, str], rule: str = "PCM026", more: str = "", right_more: str = "") -> Fault:
     """The state of a healthy cluster, and the same with parts replaced."""
-    text = WELL.format(more)
+    text = GOOD.format(more)
     for old, new in broken.items():
         assert old in text
         text = text.replace(old, new)
-    return Fault(rule, {"crm_mon": text}, {"crm_mon": WELL.format(right_more)})
+    return Fault(rule, {"crm_mon": text}, {"crm_mon": GOOD.format(right_more)})
 
 
 def fences(*events: tuple[str, str, str]) -> str:

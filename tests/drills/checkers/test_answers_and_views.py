@@ -23,8 +23,8 @@ def test_two_mac_addresses_answer_one_request() -> None:
 
 
 def test_no_arp_reply_is_unknown() -> None:
-    nobody = [replace(item, outcome=Outcome.FAIL, result="") for item in ASKED]
-    assert one_answers("192.0.2.1", nobody).truth is None
+    unanswered = [replace(item, outcome=Outcome.FAIL, result="") for item in ASKED]
+    assert one_answers("192.0.2.1", unanswered).truth is None
 
 
 def stay(view: str, start: int, end: int, *members: str) -> tuple[View, ...]:

@@ -12,11 +12,11 @@ from fournines.drills.checkers.owners import Sample, clashes, holdings, one_owne
 from fournines.drills.model.schedule import Window
 
 WINDOW = Window(0.0, 30.0)
-NOBODY = Window(-1.0, -1.0)
+NEVER = Window(-1.0, -1.0)
 
 
 def seen(held: Window, *, doubt_s: float = 0.0, shift_s: float = 0.0, until_s: float = 30.0,
-         without: Window = NOBODY) -> list[Sample]:
+         without: Window = NEVER) -> list[Sample]:
     """A sample each 0.1 s, as exact as ``doubt_s``."""
     moments = [number / 10 + shift_s for number in range(round(until_s * 10))]
     return [Sample(moment - doubt_s, moment + doubt_s, moment in held) for moment in moments
@@ -28,7 +28,7 @@ def truth(samples: dict[str, list[Sample]], excused: dict[str, Window] | None = 
 
 
 def test_a_clean_handover() -> None:
-    samples = {"ctl1": seen(Window(0, 10)), "ctl2": seen(Window(12, 30)), "ctl3": seen(NOBODY)}
+    samples = {"ctl1": seen(Window(0, 10)), "ctl2": seen(Window(12, 30)), "ctl3": seen(NEVER)}
     assert truth(samples) is True
 
 
@@ -77,15 +77,15 @@ def test_a_frozen_node_held_nothing_meanwhile() -> None:
     others = {"ctl2": seen(Window(6, 19.9))}
     assert [(item.start_s, item.end_s) for item in holdings("ctl1", thawed)] == [(0, 2.9), (20, 20)]
     assert truth({"ctl1": thawed, **others}) is None
-    assert truth({"ctl1": [*thawed, *seen(NOBODY, shift_s=20.1, until_s=9.8)], **others},
+    assert truth({"ctl1": [*thawed, *seen(NEVER, shift_s=20.1, until_s=9.8)], **others},
                  {"ctl1": Window(3, 20)}) is True
 
 
 def test_missing_samples_are_unknown() -> None:
     held, off = seen(Window(0, 30)), Window(10.0, 20.0)
     assert truth({}) is None
-    assert truth({"ctl1": seen(NOBODY)}) is None
-    silent = {"ctl1": held, "ctl2": seen(NOBODY, without=off)}
+    assert truth({"ctl1": seen(NEVER)}) is None
+    silent = {"ctl1": held, "ctl2": seen(NEVER, without=off)}
     assert truth(silent) is None
     assert truth(silent, {"ctl2": off}) is True
     assert truth(silent, {"ctl1": off}) is None
@@ -106,7 +106,7 @@ def test_a_fenced_node_holds_nothing_until_its_next_sample(taken_s: float, off_s
 
 
 def test_a_node_being_fenced_acquires_no_address() -> None:
-    silent, held = seen(NOBODY, without=Window(10, 20)), seen(Window(0, 30))
+    silent, held = seen(NEVER, without=Window(10, 20)), seen(Window(0, 30))
     samples = {"ctl1": silent, "ctl2": held}
     assert one_owner("192.0.2.1", samples, WINDOW, {}, {"ctl1": 13.0}).truth is True
     assert one_owner("192.0.2.1", samples, WINDOW, {}, {"ctl1": 25.0}).truth is None

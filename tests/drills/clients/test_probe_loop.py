@@ -137,7 +137,7 @@ async def test_a_pool_tells_closed_connections_from_hung_ones(sql_server: Server
     settings = sql(sql_server, "pooled").sql
     assert settings is not None
     relay = Relay(sql_server.port)
-    await relay.mend()
+    await relay.repair()
     pool = Pool(settings)
     works, ended = await asyncio.to_thread(connect, settings), await asyncio.to_thread(connect, settings)
     unresponsive = await asyncio.to_thread(connect, replace(settings, port=relay.port))
@@ -210,7 +210,7 @@ async def test_clients_that_are_killed_leave_a_history(sql_server: Server, histo
 
 async def test_messages_are_confirmed_consumed_and_drained(broker: Server, history_file: Path) -> None:
     way = Relay(broker.port)
-    await way.mend()
+    await way.repair()
     settings = ClientSettings(HOST, amqp=AmqpSettings(HOST, way.port, "drills", PASSWORD, "drills", "run"),
                               periods_s=FAST)
     async with clients(settings, history_file) as client_process_:
@@ -218,7 +218,7 @@ async def test_messages_are_confirmed_consumed_and_drained(broker: Server, histo
         await recorded(history_file, answered(AMQP, Outcome.OK, 10))
         await way.cut()
         await recorded(history_file, answered(AMQP, Outcome.FAIL, 3))
-        await way.mend()
+        await way.repair()
         await recorded(history_file, answered(AMQP, Outcome.OK, 10))
         assert await client_process_.stop()
     await way.cut()

@@ -25,12 +25,12 @@ ON = Intervention(Act.POWER_ON, "ctl1")
 class FencedWhileItBoots(MadeUpMachine):
     """It is fenced while it boots, and is on again two polls later."""
 
-    looks: list[str] = field(default_factory=lambda: ["off", "off", "on"])
+    polls: list[str] = field(default_factory=lambda: ["off", "off", "on"])
     boots: int = 0
 
     @property
     def power(self) -> str:
-        return self.looks.pop(0)
+        return self.polls.pop(0)
 
     def wait_up(self, timeout_s: float = 120.0) -> None:
         self.boots += 1
@@ -49,7 +49,7 @@ async def test_a_machine_that_is_fenced_while_it_boots_is_waited_for(env: Enviro
     layers = {**env.cluster.layers, "membership": object()}
     fencing = replace(env, machines={"ctl1": fenced}, cluster=replace(env.cluster, layers=layers))
     await actions.heal(fencing, ON)
-    assert (fenced.boots, fenced.looks) == (2, [])
+    assert (fenced.boots, fenced.polls) == (2, [])
 
 
 @pytest.mark.root

@@ -24,7 +24,7 @@ from lab_cluster import small_cluster
 
 TIMELINE = Timeline(0.0, 10.0, 30.0, 60.0)
 ILL = Health((Finding(Severity.ERROR, "no quorum", "start the others", detail="1 of 3"),), Snapshot({}, {}))
-WELL = Health((), Snapshot({}, {}))
+HEALTHY = Health((), Snapshot({}, {}))
 
 
 def env(healths: Iterator[Health], works: Iterator[Work]) -> Environment:
@@ -48,19 +48,19 @@ def at_once(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 async def test_a_healthy_first_poll_has_no_lower_bound() -> None:
-    found = await converged([WELL], [Work({"q": 1}, {})])
+    found = await converged([HEALTHY], [Work({"q": 1}, {})])
     assert (found.truth, found.missing_s) == (True, None)
     assert found.redundancy(TIMELINE).lower_s == 0.0
 
 
 async def test_the_last_failure_is_reported_without_its_remedy() -> None:
-    found = await converged([ILL, WELL], [Work({"q": 1}, {})])
+    found = await converged([ILL, HEALTHY], [Work({"q": 1}, {})])
     assert found.last == "no quorum (1 of 3)"
 
 
 async def test_a_stalled_service_is_not_recovered() -> None:
     """Every invariant holds at the second poll. The queue has its consumer again at the third."""
-    found = await converged([ILL, WELL, WELL], [Work({"q": 0}, {}), Work({"q": 1}, {})])
+    found = await converged([ILL, HEALTHY, HEALTHY], [Work({"q": 0}, {}), Work({"q": 1}, {})])
     assert found.truth is True
     assert "last to recover: the queue q has 0 of its 1 consumers" in found.because
     assert found.missing_s is not None
@@ -69,7 +69,7 @@ async def test_a_stalled_service_is_not_recovered() -> None:
 
 
 async def test_a_service_that_stays_stalled_is_named() -> None:
-    found = await converged([WELL], [Work({"q": 0}, {})], within_s=0.0)
+    found = await converged([HEALTHY], [Work({"q": 0}, {})], within_s=0.0)
     assert found.truth is False
     assert found.because == "not within 0 s: the queue q has 0 of its 1 consumers"
 
@@ -78,7 +78,7 @@ async def test_a_late_agent_report_is_awaited() -> None:
     """Its last report is from before the undo, although its API lists it as up."""
     before, healed_s = Work({}, {}, {"an agent": 4}), time.monotonic() - 20.0
     works = iter([Work({}, {}, {"an agent": 24}), Work({}, {}, {"an agent": 1})])
-    here = env(iter([WELL, WELL]), works)
+    here = env(iter([HEALTHY, HEALTHY]), works)
     found = await converge(here, ClientSettings("192.0.2.1"), before, healed_s, 60.0)
     assert (found.truth, found.missing_s) == (True, None)
     assert found.last == "an agent has not reported since the undo"
@@ -88,7 +88,7 @@ async def test_a_late_agent_report_is_awaited() -> None:
 @pytest.mark.parametrize(("reports", "truth"), [({"an agent": 70}, None), ({}, False)])
 async def test_an_agent_is_missing_once_its_api_lists_it_as_down(reports: dict[str, int],
                                                                  truth: bool | None) -> None:
-    here, before = env(iter([WELL]), iter([Work({}, {}, reports)])), Work({}, {}, {"an agent": 4})
+    here, before = env(iter([HEALTHY]), iter([Work({}, {}, reports)])), Work({}, {}, {"an agent": 4})
     found = await converge(here, ClientSettings("192.0.2.1"), before, time.monotonic() - 60.0, 0.0)
     assert found.truth is truth
     assert "an agent" in found.because
@@ -96,7 +96,7 @@ async def test_an_agent_is_missing_once_its_api_lists_it_as_down(reports: dict[s
 
 @pytest.mark.parametrize(("health", "work", "truth"), [
     (replace(ILL, certain=True), Work({"q": 1}, {}), False), (ILL, Work({"q": 1}, {}), None),
-    (WELL, Work(None, {}), None)])
+    (HEALTHY, Work(None, {}), None)])
 async def test_an_unknown_invariant_is_not_a_failure(health: Health, work: Work, truth: bool | None) -> None:
     found = await converged([health], [work], within_s=0.0)
     assert found.truth is truth
@@ -114,7 +114,7 @@ def test_redundancy_counts_from_the_fault() -> None:
     assert replace(found, lower_s=0.0) != found
 
 
-SEEN_WHOLE = Convergence("healthy again 4.0 s after the undo", None, 34.0)
+CONVERGED = Convergence("healthy again 4.0 s after the undo", None, 34.0)
 
 
 async def confirmed(found: Convergence, healths: list[Health], tmp_path: Path,
@@ -124,7 +124,8 @@ async def confirmed(found: Convergence, healths: list[Health], tmp_path: Path,
 
 
 @pytest.mark.parametrize(("found", "health"), [
-    (SEEN_WHOLE, WELL), (Convergence("not within 60 s: no quorum", 90.0, None, "no quorum", True), WELL),
+    (CONVERGED, HEALTHY),
+    (Convergence("not within 60 s: no quorum", 90.0, None, "no quorum", True), HEALTHY),
     (Convergence("not within 60 s: a queue has no consumer", 90.0, None), ILL)])
 async def test_the_full_check_is_recorded_and_never_improves_the_result(found: Convergence, health: Health,
                                                                         tmp_path: Path) -> None:
@@ -135,7 +136,7 @@ async def test_the_full_check_is_recorded_and_never_improves_the_result(found: C
 async def test_a_failing_costly_check_delays_full_redundancy(tmp_path: Path) -> None:
     began_s = time.monotonic()
     told: list[str] = []
-    found = await confirmed(SEEN_WHOLE, [replace(ILL, certain=True), ILL, WELL], tmp_path,
+    found = await confirmed(CONVERGED, [replace(ILL, certain=True), ILL, HEALTHY], tmp_path,
                             progress=told.append)
     assert ["no quorum" in line for line in told] == [True]
     assert found.missing_s is not None
@@ -145,12 +146,12 @@ async def test_a_failing_costly_check_delays_full_redundancy(tmp_path: Path) -> 
 
 
 async def test_every_certain_failure_moves_the_lower_bound(tmp_path: Path) -> None:
-    found = await confirmed(SEEN_WHOLE, [ILL, replace(ILL, certain=True), WELL], tmp_path)
+    found = await confirmed(CONVERGED, [ILL, replace(ILL, certain=True), HEALTHY], tmp_path)
     assert found.missing_s is not None
 
 
 @pytest.mark.parametrize(("certain", "truth"), [(True, False), (False, None)])
 async def test_a_lasting_costly_failure_is_unhealthy(certain: bool, truth: bool | None,
                                                      tmp_path: Path) -> None:
-    found = await confirmed(SEEN_WHOLE, [replace(ILL, certain=certain)] * 2, tmp_path, within_s=0.0)
+    found = await confirmed(CONVERGED, [replace(ILL, certain=certain)] * 2, tmp_path, within_s=0.0)
     assert (found.truth, found.because) == (truth, "not within 0 s: no quorum (1 of 3)")

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from drills.made_up import NO_TRACES, MadeUpMachine, looks_for_traces
+from drills.made_up import NO_TRACES, MadeUpMachine, checks_for_traces
 from fournines.api.drilling import select_drill
 from fournines.api.reporting import write_report
 from fournines.blueprint.requests import Run
@@ -52,7 +52,7 @@ async def test_a_node_that_the_operation_takes_away_is_excused_and_its_failed_re
 async def test_the_last_checks_are_of_the_nodes_that_the_file_has_then(env: Environment,
                                                                        tmp_path: Path) -> None:
     added = FakeNode("ctl3")
-    added.script(lambda request: isinstance(request, Run) and looks_for_traces(request.argv), NO_TRACES)
+    added.script(lambda request: isinstance(request, Run) and checks_for_traces(request.argv), NO_TRACES)
     checked = []
 
     async def health(*, gently: bool = True) -> Health:

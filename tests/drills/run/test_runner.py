@@ -72,7 +72,7 @@ async def test_a_drill_from_end_to_end(env: Environment, machine: MadeUpMachine,
 
 
 def reads_back_as(result: Result) -> None:
-    """What is in the folder yields the values that were judged, by the times and clocks written there."""
+    """What is in the folder yields the values that were evaluated, by the times and clocks written there."""
     recorded = read_run(result.folder)
     assert (recorded.result, recorded.notes) == (result, ())
     assert recorded.spec.machines == {"ctl1": "nspawn"}
@@ -192,10 +192,10 @@ async def test_a_drill_is_refused_where_it_would_be_a_second_failure(
 
 async def test_a_transient_failure_is_waited_out(env: Environment, namespaces: dict[str, Namespace],
                                                  tmp_path: Path) -> None:
-    looks = iter(["a device is asked again", "a device is asked again", ""])
+    polls = iter(["a device is asked again", "a device is asked again", ""])
 
     async def healing(*, gently: bool = True) -> Health:
-        wrong = next(looks)
+        wrong = next(polls)
         return Health((Finding(Severity.ERROR, wrong),) if wrong else (), Snapshot({}, {}))
 
     namespaces["ctl1"].drop()

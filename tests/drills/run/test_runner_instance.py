@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from drills.made_up import NO_TRACES, brief, looks_for_traces
+from drills.made_up import NO_TRACES, brief, checks_for_traces
 from fournines.blueprint.requests import Run
 from fournines.cluster.topology import COMPUTE, Node
 from fournines.drills.checkers.instances import MOVES, RUNS_ONCE
@@ -59,7 +59,7 @@ def with_computes(env: Environment, compute: Compute, resumed: list[str]) -> Env
     fakes = {node.name: FakeNode(node.name) for node in computes}
     for name, fake in fakes.items():
         fake.script(Run, lambda _, name=name: {"rc": int(name not in compute.hosts)})
-        fake.script(lambda request: isinstance(request, Run) and looks_for_traces(request.argv), NO_TRACES)
+        fake.script(lambda request: isinstance(request, Run) and checks_for_traces(request.argv), NO_TRACES)
 
     async def tenant(progress: object) -> TenantSettings:
         return TenantSettings(server_id="an-id")

@@ -26,7 +26,7 @@ from fournines.report.drill.series_view import recorded_runs, series_view
 
 pytestmark = pytest.mark.skipif(os.getuid() != 0, reason="makes network namespaces")
 ILL = Health((Finding(Severity.ERROR, "the database has no quorum"),), Snapshot({}, {}))
-WELL = Health((), Snapshot({}, {}))
+HEALTHY = Health((), Snapshot({}, {}))
 
 
 async def test_a_drill_twice(env: Environment, machine: MadeUpMachine, tmp_path: Path) -> None:
@@ -95,7 +95,7 @@ async def test_a_series_without_a_possible_drill_does_not_start(env: Environment
 async def test_an_unhealthy_cluster_stops_the_series(env: Environment, machine: MadeUpMachine,
                                                      tmp_path: Path) -> None:
     async def health(*, gently: bool = True) -> Health:
-        return ILL if machine.done else WELL
+        return ILL if machine.done else HEALTHY
 
     series = await run_series("x", times(replace(CUT, converge_s=0.1), 3, 0), replace(env, health=health),
                               tmp_path, name="x", healthy_within_s=0.1)

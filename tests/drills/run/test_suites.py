@@ -22,10 +22,10 @@ def test_core_has_every_failure_that_a_lab_can_inject() -> None:
     """Of client-facing components. Auxiliary daemons have their own suite."""
     core, maintenance = ([item.drill for item in SUITES[name].items] for name in ("core", "maintenance"))
     assert len(core) == len(set(core)) >= 25
-    attendants = {drill.name for drill in FAMILIES["attendants"] if not drill.is_orderly}
-    assert set(DRILLS) - set(core) - set(maintenance) == attendants | {
+    auxiliary = {drill.name for drill in FAMILIES["attendants"] if not drill.is_orderly}
+    assert set(DRILLS) - set(core) - set(maintenance) == auxiliary | {
         name for name, drill in DRILLS.items() if drill.needs & BEYOND_A_LAB}
-    assert {item.drill for item in SUITES["attendants"].items} > attendants
+    assert {item.drill for item in SUITES["attendants"].items} > auxiliary
     assert {"stop-broker", "restart-keystone", "rolling-restart-of-databases"} < set(maintenance)
     assert not set(core) & set(maintenance)
 

@@ -1,4 +1,4 @@
-"""RabbitMQ starts in time, or its guard restarts it."""
+"""RabbitMQ starts in time, or its watchdog restarts it."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from lab.controlplane import ControlPlane
 
 
 def watchdog_log(plane: ControlPlane) -> str:
-    """The log of the guard on the node that these tests break."""
+    """The log of the watchdog on the node that these tests break."""
     return on(plane.lab, "ctl3", "journalctl", "--unit=fournines-broker-guard", "--no-pager")
 
 
@@ -36,7 +36,7 @@ def test_erlang_preloads_all_code_before_rabbitmq_starts(plane: ControlPlane) ->
     assert int(loaded) > 800   # an Erlang that has just started has about 100
 
 
-def test_the_guard_kills_a_broker_that_never_finishes_starting(plane: ControlPlane) -> None:
+def test_the_watchdog_kills_a_broker_that_never_finishes_starting(plane: ControlPlane) -> None:
     """As after some partitions, Erlang's global name server does not answer."""
     on(plane.lab, "ctl3", "rabbitmqctl", "eval",
        "rabbit:stop(), sys:suspend(global_name_server), spawn(fun() -> rabbit:start() end).")
@@ -44,7 +44,7 @@ def test_the_guard_kills_a_broker_that_never_finishes_starting(plane: ControlPla
     plane.wait_healthy()
 
 
-def test_the_guard_kills_a_broker_that_gets_no_tables_from_its_peers(
+def test_the_watchdog_kills_a_broker_that_gets_no_tables_from_its_peers(
         plane: ControlPlane) -> None:
     """Seen once after packet loss. Here a peer holds a table lock for as long as this broker lives."""
     on(plane.lab, "ctl3", "rabbitmqctl", "stop_app")
@@ -62,7 +62,7 @@ def test_a_broker_whose_start_has_failed_is_restarted_and_one_that_was_stopped_i
     main_pid = ("systemctl", "show", "--property=MainPID", BROKER_UNIT)
     before = on(plane.lab, "ctl3", *main_pid)
     on(plane.lab, "ctl3", "rabbitmqctl", "stop_app")
-    time.sleep(10)   # three polls of the guard
+    time.sleep(10)   # three polls of the watchdog
     assert on(plane.lab, "ctl3", *main_pid) == before
     address = open_cluster(plane.file).cluster.node("ctl3").management
     on(plane.lab, "ctl3", "rabbitmqctl", "eval", f"""
@@ -102,9 +102,9 @@ def test_a_broker_low_on_memory_restarts_unless_it_has_unreplicated_messages(
         '[], <<"kept">>).')
     ask(memory_limit.RAISE)
     time.sleep(4 * open_cluster(plane.file).timers.seconds("rabbitmq.net_ticktime"))
-    assert (ask(memory_limit.LOOK), acted()) == ("true", False)
+    assert (ask(memory_limit.PROBE), acted()) == ("true", False)
     ask(memory_limit.CLEAR)
-    eventually(lambda: ask(memory_limit.LOOK) == "false", "the alarm is over")
+    eventually(lambda: ask(memory_limit.PROBE) == "false", "the alarm is over")
     ask(f'{{ok, Q}} = rabbit_amqqueue:lookup({name}), rabbit_amqqueue:delete(Q, false, false, <<"test">>).')
     ask(memory_limit.RAISE)
     eventually(acted, "its guard acts")

@@ -36,7 +36,7 @@ def test_a_fault_ends_although_its_drill_was_killed(plane: ControlPlane) -> None
 
 @pytest.mark.parametrize("drill", ["power-off-vip-holder", "cut-management-of-vip-holder",
                                    "cut-replication-of-writer",   # GlusterFS has to self-heal
-                                   "kill-brick",                  # only its guard restarts it
+                                   "kill-brick",                  # only its watchdog restarts it
                                    "hang-database-writer"])
 def test_a_drill_injects_its_fault_undoes_it_and_loses_nothing(plane: ControlPlane, drill: str) -> None:
     """Checks only what a busy host cannot excuse. Timing belongs to benchmarks/failover."""

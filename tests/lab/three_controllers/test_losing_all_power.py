@@ -32,8 +32,8 @@ def test_recovery_after_a_total_power_loss_during_ddl(plane: ControlPlane) -> No
                            for node in NODES),
                "all are within the DDL")
     plane.lose_all_power()
-    look = "SELECT COUNT(*), SUM(word = 'blackout') FROM slow; SHOW COLUMNS FROM slow"
-    (table,) = {on(lab, node, "mariadb", "fournines_drill", "-N", "-e", look) for node in NODES}
+    query = "SELECT COUNT(*), SUM(word = 'blackout') FROM slow; SHOW COLUMNS FROM slow"
+    (table,) = {on(lab, node, "mariadb", "fournines_drill", "-N", "-e", query) for node in NODES}
     assert table.startswith("1000\t1000\n")
     on(lab, "ctl1", "mariadb", "-e", "DROP TABLE fournines_drill.slow")
     plane.assert_no_plan()
@@ -54,8 +54,8 @@ def test_a_member_absent_at_a_manual_bootstrap_takes_the_new_clusters_data(plane
     lab.machine("ctl3").power_on()
     lab.machine("ctl3").wait_up()
     plane.wait_healthy()
-    look = "SELECT word FROM fournines_drill.kept ORDER BY word"
-    (kept,) = {on(lab, node, "mariadb", "-N", "-e", look) for node in NODES}
+    query = "SELECT word FROM fournines_drill.kept ORDER BY word"
+    (kept,) = {on(lab, node, "mariadb", "-N", "-e", query) for node in NODES}
     assert len(kept.split()) == 20
     on(lab, "ctl1", "mariadb", "-e", "DROP TABLE fournines_drill.kept")
     plane.assert_no_plan()

@@ -68,9 +68,9 @@ class Handler(BaseHTTPRequestHandler):
         if kind == "broken":
             self.reply(500, {"error": "no database"})
             return
-        look = dict(parse_qsl(parts.query))
+        filters = dict(parse_qsl(parts.query))
         found = [record for record in self.server.records.get(kind, [])
-                 if all(record.get(key, value) == value for key, value in look.items())]
+                 if all(record.get(key, value) == value for key, value in filters.items())]
         self.reply(200, {kind: found})
 
     def do_POST(self) -> None:

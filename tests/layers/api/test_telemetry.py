@@ -89,7 +89,7 @@ def test_the_group_s_own_key_is_no_member():
     assert ceilometer_agents.count_members({"stdout": ""}) == 0
 
 
-def test_the_guard_restarts_the_agent_for_a_new_lease_only(blueprint, tmp_path):
+def test_the_watchdog_restarts_the_agent_for_a_new_lease_only(blueprint, tmp_path):
     journal = ("WARNING tooz.coordination [-] Retrying heartbeat",
                "DEBUG tooz.drivers.etcd3gw [-] Created new lease 2 after previous lease 1 expired.")
     programs = {"guard": content(blueprint, "ctl1", ceilometer_agents.WATCHDOG),

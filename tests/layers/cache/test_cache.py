@@ -74,11 +74,11 @@ def test_other_output_is_unreadable(reply: object) -> None:
 
 def test_an_unresponsive_instance_is_unhealthy_and_fails_the_invariant(site: Site) -> None:
     answers = health.Memcached("1.6.18", 256, 4096)
-    look = Snapshot({name: {health.MEMCACHED: answers if name != "ctl2" else Absent("refused")}
-                     for name in site.controllers}, {})
+    polled = Snapshot({name: {health.MEMCACHED: answers if name != "ctl2" else Absent("refused")}
+                       for name in site.controllers}, {})
     members = health.members(site)
-    assert holders(members.healthy, look, members.nodes) == ("ctl1", "ctl3")
-    assert [item.holds.evaluate(look, "").truth for item in health.invariants(site)] == [False]
+    assert holders(members.healthy, polled, members.nodes) == ("ctl1", "ctl3")
+    assert [item.holds.evaluate(polled, "").truth for item in health.invariants(site)] == [False]
 
 
 @pytest.mark.skipif(not shutil.which("bash"), reason="needs bash")

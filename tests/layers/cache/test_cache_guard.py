@@ -15,7 +15,7 @@ from fournines.layers.cache.node.cache_guard import Watchdog, ask
 from lab.conftest import eventually
 
 pytestmark = pytest.mark.skipif(not shutil.which("memcached"), reason="needs memcached")
-OWN, OTHER, NOBODY = "127.0.0.2", "127.0.0.3", "127.0.0.4"
+OWN, OTHER, UNUSED = "127.0.0.2", "127.0.0.3", "127.0.0.4"
 
 
 @contextmanager
@@ -66,10 +66,10 @@ def knows(port: int) -> bool:
 
 @pytest.mark.usefixtures("own")
 def test_an_inactive_instance_is_flushed_once_after_each_write(port: int) -> None:
-    guard = Watchdog(OWN, OTHER, port)
-    assert [guard.poll(), guard.poll()] == [OTHER, ""]
+    watchdog = Watchdog(OWN, OTHER, port)
+    assert [watchdog.poll(), watchdog.poll()] == [OTHER, ""]
     grant(port)
-    assert guard.poll() == OTHER
+    assert watchdog.poll() == OTHER
     assert not knows(port)
 
 
@@ -82,22 +82,22 @@ def test_the_active_instance_is_not_flushed(port: int) -> None:
 @pytest.mark.usefixtures("own")
 def test_nothing_is_emptied_while_the_vip_does_not_answer(port: int) -> None:
     with pytest.raises(ConnectionRefusedError):
-        Watchdog(OWN, NOBODY, port).poll()
+        Watchdog(OWN, UNUSED, port).poll()
     assert knows(port)
 
 
 def test_the_vip_is_not_queried_for_an_instance_that_is_being_read_unless_it_hung(
         own: subprocess.Popen[bytes], port: int) -> None:
-    guard = Watchdog(OWN, OTHER, port)
-    guard.poll()
+    watchdog = Watchdog(OWN, OTHER, port)
+    watchdog.poll()
     grant(port)
     assert knows(port)
-    assert guard.poll() == ""
+    assert watchdog.poll() == ""
     own.send_signal(signal.SIGSTOP)
     eventually(lambda: "T" in subprocess.check_output(["ps", "-o", "stat=", str(own.pid)], text=True),
                "it hangs")
     with pytest.raises(TimeoutError):
-        guard.poll()
+        watchdog.poll()
     own.send_signal(signal.SIGCONT)
     assert knows(port)
-    assert guard.poll() == OTHER
+    assert watchdog.poll() == OTHER

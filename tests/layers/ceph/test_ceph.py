@@ -158,20 +158,20 @@ def test_verify_accepts_the_capabilities_of_an_earlier_version_and_apply_updates
 
 
 def test_a_new_cluster_starts_only_where_every_node_is_known_to_be_empty(build):
-    guard = build().step(procedures.BOOTSTRAP).only_if
+    precondition = build().step(procedures.BOOTSTRAP).only_if
     old_osd = {health.DISKS: dataclasses.replace(BLANK, blank=False)}
-    assert guard.evaluate(seen(), "ctl1").truth is True
-    assert guard.evaluate(seen(ctl3={DATA: STORE}), "ctl1").truth is False
-    assert guard.evaluate(seen(osd1=old_osd), "ctl1").truth is False
-    assert guard.evaluate(seen(gone=["ctl2"]), "ctl1").truth is None
-    assert guard.evaluate(seen(osd1={health.DISKS: Absent("timed out")}), "ctl1").truth is None
+    assert precondition.evaluate(seen(), "ctl1").truth is True
+    assert precondition.evaluate(seen(ctl3={DATA: STORE}), "ctl1").truth is False
+    assert precondition.evaluate(seen(osd1=old_osd), "ctl1").truth is False
+    assert precondition.evaluate(seen(gone=["ctl2"]), "ctl1").truth is None
+    assert precondition.evaluate(seen(osd1={health.DISKS: Absent("timed out")}), "ctl1").truth is None
 
 
 def test_an_empty_monitor_joins_only_a_running_quorum(build):
-    guard = build().step(procedures.JOIN).only_if
+    precondition = build().step(procedures.JOIN).only_if
     for state, allowed in (("probing", False), ("leader", True)):
         snapshot = seen(ctl3={DATA: STORE, health.MONITOR: health.Monitor(state, "")})
-        assert bool(guard.evaluate(snapshot, "ctl1").truth) is allowed
+        assert bool(precondition.evaluate(snapshot, "ctl1").truth) is allowed
 
 
 def test_a_restart_never_takes_the_quorum_or_the_last_replicas(build):

@@ -45,7 +45,7 @@ def test_the_sst_login_is_read_from_the_file_that_mariadbd_reads(site: Site, tmp
     assert sql_accounts.sst_login(str(path)) == ("fournines-sst", "sst-password")
 
 
-def test_the_step_is_done_when_every_digest_is_as_wanted(site: Site) -> None:
+def test_the_step_is_done_when_every_digest_is_as_desired(site: Site) -> None:
     step = procedures.accounts_step(site)
     assert step.unless is not None
     digests = {account.user: account.digest for account in procedures.accounts(site)}

@@ -201,13 +201,13 @@ def test_the_databases_of_another_galera_cluster_are_not_replaced(site, uuid, me
 def test_the_recovery_daemon_is_checked_by_its_unit(site: Site) -> None:
     """The health endpoint answers whether or not it runs."""
     part = LAYER.contribute(site)
-    guard = next(each for each in part.services if each.unit == artifacts.WATCHDOG_UNIT)
+    watchdog = next(each for each in part.services if each.unit == artifacts.WATCHDOG_UNIT)
     probe = next(each for each in part.probes if each.name == health.WATCHDOG)
     assert probe.requests["ctl2"] == UnitFacts((artifacts.WATCHDOG_UNIT,))
     for state, truth in (("active", True), ("failed", False)):
         seen = {health.WATCHDOG: probe.parse({artifacts.WATCHDOG_UNIT: {"active": state}}),
                 health.STATE: SERVES}
-        assert guard.ready.holds.evaluate(Snapshot({"ctl2": seen}, {}), "ctl2").truth is truth
+        assert watchdog.ready.holds.evaluate(Snapshot({"ctl2": seen}, {}), "ctl2").truth is truth
 
 
 def mariadb_steps(site: Site) -> tuple[Step, Step]:
@@ -239,9 +239,9 @@ def answer(**status: str) -> JsonValue:
     return {"body": json.dumps(body)}
 
 
-def failing(states: dict[str, health.DatabaseState], *, guard: bool = True, free: int = 9) -> set[str]:
-    values = {node: {health.STATE: state, health.ACCOUNTS: health.Accounts({}, "ok"), health.WATCHDOG: guard,
-                     health.QUERY: health.Capacity(free, "NONE")}
+def failing(states: dict[str, health.DatabaseState], *, watchdog: bool = True, free: int = 9) -> set[str]:
+    values = {node: {health.STATE: state, health.ACCOUNTS: health.Accounts({}, "ok"),
+                     health.WATCHDOG: watchdog, health.QUERY: health.Capacity(free, "NONE")}
               for node, state in states.items()}
     return {item.name for item in health.invariants(MEMBERS)
             if item.holds.evaluate(Snapshot(values, {}), "").truth is not True}
@@ -250,7 +250,7 @@ def failing(states: dict[str, health.DatabaseState], *, guard: bool = True, free
 def test_every_invariant_can_fail(site: Site) -> None:
     healthy = health.parse_state(answer())
     assert failing(dict.fromkeys(MEMBERS, healthy)) == set()
-    assert failing(dict.fromkeys(MEMBERS, healthy), guard=False) == {
+    assert failing(dict.fromkeys(MEMBERS, healthy), watchdog=False) == {
         "the recovery daemon runs beside every database member"}
     assert failing(dict.fromkeys(MEMBERS, healthy), free=0) == {
         "every database member takes a new connection and a query"}

@@ -16,7 +16,7 @@ from fournines.layers.images.spec import ImagesSpec
 from fournines.layers.layer import Site
 
 NODES = ("ctl1", "ctl2", "ctl3")
-WELL = health.Volume(created=True, started=True, peers=2, mounted=True, copies=3, pending=0)
+GOOD = health.Volume(created=True, started=True, peers=2, mounted=True, copies=3, pending=0)
 
 
 def written(site: Site, node: str, path: str) -> str:
@@ -70,16 +70,16 @@ def test_a_volume_that_another_member_knows_is_not_made_again(site: Site) -> Non
     assert create.only_if is not None
     none = health.Volume(created=False, started=False, peers=0, mounted=False, copies=0, pending=0)
     assert create.only_if.evaluate(_seen(dict.fromkeys(NODES, none)), "ctl1").truth is True
-    assert create.only_if.evaluate(_seen({"ctl1": none, "ctl2": none, "ctl3": WELL}), "ctl1").truth is False
+    assert create.only_if.evaluate(_seen({"ctl1": none, "ctl2": none, "ctl3": GOOD}), "ctl1").truth is False
 
 
 def test_files_in_a_brick_or_below_the_mount_are_refused(site: Site) -> None:
     create = next(step for step in procedures.steps(site, ImagesSpec()) if step.name == procedures.CREATE)
     mount = next(each for each in procedures.services(site) if each.unit == artifacts.MOUNT_UNIT)
     none = dict.fromkeys(NODES, health.Volume(False, False, peers=0, mounted=False, copies=0, pending=0))
-    for guard in (create.only_if, mount.may_start):
-        assert guard.evaluate(_seen(none), "ctl1").truth is True
-        assert guard.evaluate(_seen(none, "/old/image"), "ctl1").truth is False
+    for precondition in (create.only_if, mount.may_start):
+        assert precondition.evaluate(_seen(none), "ctl1").truth is True
+        assert precondition.evaluate(_seen(none, "/old/image"), "ctl1").truth is False
 
 
 def _seen(volumes: dict[str, health.Volume], entry: str = "nothing") -> Snapshot:

@@ -11,7 +11,7 @@ from xml.etree.ElementTree import fromstring
 import pytest
 
 from fournines.layers.instances import artifacts
-from fournines.layers.instances.node import fence_compute_guard as guard
+from fournines.layers.instances.node import fence_compute_guard as agent
 from fournines.layers.instances.node import remote_bans
 from fournines.layers.instances.spec import InstancesSpec
 from fournines.layers.node import node_attributes
@@ -22,7 +22,7 @@ MEMBERS = ("ctl1", "ctl2", "ctl3")
 
 
 class Cluster:
-    """The guard runs on ctl1. The members in ``answering`` run their monitor whenever it waits."""
+    """The agent runs on ctl1. The members in ``answering`` run their monitor whenever it waits."""
 
     def __init__(self) -> None:
         self.computes, self.answering = {"cmp1", "cmp2"}, set(MEMBERS)
@@ -46,12 +46,12 @@ class Cluster:
         self.now += seconds
         for member in self.answering:
             self.member = member
-            guard.answer(member)
+            agent.answer(member)
         self.member = "ctl1"
 
     def refusal(self, target: str, at_most: int = 1) -> str:
         """What ``status`` is told after an attempt to fence."""
-        code = guard.act({"action": "off", "nodename": target, "at_most": str(at_most)})
+        code = agent.act({"action": "off", "nodename": target, "at_most": str(at_most)})
         reason = remote_bans.with_refusals({target: {"state": "unclean"}})[target]["refusal"]
         assert code == bool(reason)
         return reason
@@ -63,10 +63,10 @@ def cluster(monkeypatch) -> Cluster:
     monkeypatch.setattr(node_attributes, "values", lambda name: dict(made.attributes[name]))
     monkeypatch.setattr(node_attributes, "update",
                         lambda name, value: made.attributes[name].update({made.member: value}))
-    monkeypatch.setattr(guard, "survey", lambda: ({name: name for name in made.computes}, set(MEMBERS)))
-    monkeypatch.setattr(guard, "in_service", lambda: made.in_service)
-    monkeypatch.setattr(guard, "responds", made.responds)
-    monkeypatch.setattr(guard, "time", made)
+    monkeypatch.setattr(agent, "survey", lambda: ({name: name for name in made.computes}, set(MEMBERS)))
+    monkeypatch.setattr(agent, "in_service", lambda: made.in_service)
+    monkeypatch.setattr(agent, "responds", made.responds)
+    monkeypatch.setattr(agent, "time", made)
     return made
 
 
@@ -93,7 +93,7 @@ def test_too_many_lost_computes_are_not_fenced_even_if_they_return_one_by_one(cl
     assert "2 computes are lost at once, and fence_at_most is 1" in cluster.refusal("cmp1")
     cluster.cut("cmp2")
     assert "less than 60 s ago" in cluster.refusal("cmp2")
-    cluster.now += guard.SETTLE_S
+    cluster.now += agent.SETTLE_S
     assert cluster.refusal("cmp2") == ""
 
 
@@ -114,8 +114,8 @@ def test_computes_are_tried_once_for_each_question(cluster):
 
 
 def test_it_never_passes_for_a_power_switch(capsys):
-    assert [guard.act({"action": each}) for each in ("reboot", "status", "on", "monitor")] == [1, 1, 0, 0]
-    assert guard.act({"action": "metadata"}) == 0
+    assert [agent.act({"action": each}) for each in ("reboot", "status", "on", "monitor")] == [1, 1, 0, 0]
+    assert agent.act({"action": "metadata"}) == 0
     # Pacemaker would send off in place of a reboot that the agent does not list.
     assert fromstring(capsys.readouterr().out).find("actions/action[@name='reboot']") is not None  # noqa: S314
 
@@ -125,11 +125,11 @@ def test_only_a_running_daemon_responds(monkeypatch):
         port = server.getsockname()[1]
         closer = threading.Thread(target=lambda: server.accept()[0].close())
         closer.start()
-        assert guard.responds("127.0.0.1", port)
+        assert agent.responds("127.0.0.1", port)
         closer.join()
-        monkeypatch.setattr(guard, "REACH_S", 0.1)
-        assert not guard.responds("127.0.0.1", port)   # hung: only the kernel accepts
-    assert not guard.responds("127.0.0.1", port)
+        monkeypatch.setattr(agent, "REACH_S", 0.1)
+        assert not agent.responds("127.0.0.1", port)   # hung: only the kernel accepts
+    assert not agent.responds("127.0.0.1", port)
 
 
 def test_only_online_members_with_the_clone_are_asked(monkeypatch):
@@ -141,9 +141,9 @@ def test_only_online_members_with_the_clone_are_asked(monkeypatch):
                        '<node name="ctl2" online="false" unclean="true"/>'
                        '<node name="ctl3" online="true" unclean="false"/></nodes>'
                        f"<resources><clone>{running}</clone></resources></pacemaker-result>"}
-    monkeypatch.setattr(guard, "output", lambda program, *_: said[program])
-    assert guard.survey() == ({"cmp1": "192.0.2.21"}, {"ctl1"})
-    assert (compute_reach.CONDITION, guard.BANS) == (artifacts.CONDITION, artifacts.BANS)
+    monkeypatch.setattr(agent, "output", lambda program, *_: said[program])
+    assert agent.survey() == ({"cmp1": "192.0.2.21"}, {"ctl1"})
+    assert (compute_reach.CONDITION, agent.BANS) == (artifacts.CONDITION, artifacts.BANS)
 
 
 def test_the_default_limit_is_a_quarter_and_at_least_one():

@@ -1,4 +1,4 @@
-"""What Pacemaker's scheduler does with our configuration when the guard refuses a fencing."""
+"""What Pacemaker's scheduler does with our configuration when the agent refuses a fencing."""
 
 from __future__ import annotations
 

@@ -15,7 +15,7 @@ from stage import Player, haproxy, listen
 VIP, KEYSTONE, GLANCE, CLIENTS = "127.42.0.101", 5000, 9292, 150
 
 
-class Well(Player):
+class Healthy(Player):
     """A healthy server."""
 
     def do_GET(self) -> None:
@@ -36,7 +36,7 @@ def alive() -> int | None:
 
 def main() -> None:
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
-    listen("127.42.0.12", KEYSTONE, Well)
+    listen("127.42.0.12", KEYSTONE, Healthy)
     with haproxy(3.0), ExitStack() as clients:
         before = alive()
         for port in (KEYSTONE, GLANCE) * CLIENTS:

@@ -18,7 +18,7 @@ from fournines.layers.loadbalancer import LAYER, artifacts, haproxy_config, heal
 
 ANSWER = (Path(__file__).parent / "outputs" / "haproxy-2.6-answer.txt").read_text(encoding="utf-8")
 SCENE = Path(__file__).with_name("reload_scene.py")
-EVERYBODY = ("ctl1", "ctl2", "ctl3")
+ALL_NODES = ("ctl1", "ctl2", "ctl3")
 
 
 def balancer(site: Site, answer: str = ANSWER) -> health.Balancer:
@@ -46,18 +46,18 @@ def with_member(listener: str, member: str, status: str, weight: str = "1") -> s
 def snapshot(site: Site, vips: dict[str, tuple[str, ...]] | None = None, gone: tuple[str, ...] = (),
              **balancers: object) -> Snapshot:
     held = {"ctl2": ("internal",)} if vips is None else vips
-    text = {name: artifacts.haproxy_text(site, site.cluster.node(name)).encode() for name in EVERYBODY}
+    text = {name: artifacts.haproxy_text(site, site.cluster.node(name)).encode() for name in ALL_NODES}
     values = {name: {health.HAPROXY: balancers.get(name, running(site, name)),
                      health.VIPS: held.get(name, ()), vrrp_quorum.UNHEARD: (),
                      f"{health.VRRP}.internal": "MASTER" if "internal" in held.get(name, ()) else "BACKUP",
                      procedures.CONFIGURATIONS: procedures.Configurations(
                          hashlib.sha256(text[name]).hexdigest(), "")}
-              for name in EVERYBODY if name not in gone}
+              for name in ALL_NODES if name not in gone}
     return Snapshot(values, {name: Gone("no route") for name in gone})
 
 
-def evaluated(site: Site, look: Snapshot) -> dict[str, bool | None]:
-    return {item.name: item.holds.evaluate(look, "").truth for item in LAYER.contribute(site).invariants}
+def evaluated(site: Site, polled: Snapshot) -> dict[str, bool | None]:
+    return {item.name: item.holds.evaluate(polled, "").truth for item in LAYER.contribute(site).invariants}
 
 
 def test_haproxy_statistics_are_parsed(site: Site) -> None:
@@ -139,9 +139,9 @@ def test_a_healthy_cluster_satisfies_every_invariant(site: Site) -> None:
 def test_quorum_daemons_must_hear_each_other(site: Site, note: bytes, truth: bool) -> None:
     (probe,) = vrrp_quorum.probes(site)
     unheard = probe.parse({"content": base64.b64encode(note).decode()})
-    look = Snapshot({name: {vrrp_quorum.UNHEARD: unheard if name == "ctl1" else ()} for name in EVERYBODY},
-                    {})
-    assert evaluated(site, look)["the VRRP quorum daemons hear each other"] is truth
+    polled = Snapshot({name: {vrrp_quorum.UNHEARD: unheard if name == "ctl1" else ()} for name in ALL_NODES},
+                      {})
+    assert evaluated(site, polled)["the VRRP quorum daemons hear each other"] is truth
 
 
 ONE_HOLDER = "exactly one node holds the address internal (192.168.42.101)"
@@ -184,23 +184,23 @@ def test_with_two_holders_the_writer_is_unknown(site: Site) -> None:
 
 
 def test_a_node_outside_vrrp_is_unhealthy(site: Site) -> None:
-    look = snapshot(site)
-    look.values["ctl3"][f"{health.VRRP}.internal"] = "FAULT"  # type: ignore[index]
+    polled = snapshot(site)
+    polled.values["ctl3"][f"{health.VRRP}.internal"] = "FAULT"  # type: ignore[index]
     members = health.members(site)
-    assert holders(members.healthy, look, members.nodes) == ("ctl1", "ctl2")
+    assert holders(members.healthy, polled, members.nodes) == ("ctl1", "ctl2")
 
 
 class TestGate:
     """When a restarted server counts as back."""
 
-    KEYSTONE = health.Balanced("keystone", EVERYBODY)
+    KEYSTONE = health.Balanced("keystone", ALL_NODES)
 
     def test_it_is_not_back_while_one_haproxy_has_it_down(self, site: Site) -> None:
-        look = snapshot(site, ctl2=balancer(site, with_member("keystone", "ctl3", "DOWN 1/2")))
-        evaluation = self.KEYSTONE.evaluate(look, "ctl3")
+        polled = snapshot(site, ctl2=balancer(site, with_member("keystone", "ctl3", "DOWN 1/2")))
+        evaluation = self.KEYSTONE.evaluate(polled, "ctl3")
         assert evaluation.truth is False
         assert evaluation.because == "ctl2: HAProxy has keystone/ctl3 marked down"
-        assert self.KEYSTONE.evaluate(look, "ctl1").truth is True
+        assert self.KEYSTONE.evaluate(polled, "ctl1").truth is True
 
     def test_a_stopped_haproxy_is_ignored(self, site: Site) -> None:
         assert self.KEYSTONE.evaluate(snapshot(site, ctl2=Absent("refused")), "ctl3").truth is True
@@ -229,8 +229,8 @@ def test_a_haproxy_that_kept_its_old_configuration_is_found(site: Site) -> None:
 
 
 def test_a_file_that_is_not_installed_yet_does_not_fail_the_invariant(site: Site) -> None:
-    look = snapshot(site, ctl2=balancer(site))
-    values = {name: dict(seen) for name, seen in look.values.items()}
+    polled = snapshot(site, ctl2=balancer(site))
+    values = {name: dict(seen) for name, seen in polled.values.items()}
     values["ctl2"][procedures.CONFIGURATIONS] = procedures.Configurations("0" * 64, "")
     assert evaluated(site, Snapshot(values, {}))[WRITTEN] is True
 
@@ -239,8 +239,8 @@ def test_a_reload_is_done_only_when_each_runs_its_own_file(site: Site) -> None:
     service = procedures.services(site)[0]
     assert service.effective is not None
     ctl2 = running(site, "ctl2")
-    look = snapshot(site, ctl1=ctl2, ctl2=ctl2)
-    assert [service.effective.evaluate(look, name).truth for name in EVERYBODY] == [False, True, True]
+    polled = snapshot(site, ctl1=ctl2, ctl2=ctl2)
+    assert [service.effective.evaluate(polled, name).truth for name in ALL_NODES] == [False, True, True]
     assert service.effective.evaluate(snapshot(site, ctl1=Absent("refused")), "ctl1").truth is None
     assert service.others_ok is not None   # while the others still run the old configuration
     assert service.others_ok.evaluate(snapshot(site, ctl2=balancer(site)), "ctl1").truth is True
@@ -259,4 +259,4 @@ def test_a_real_haproxy_tells_whether_a_reload_succeeded(site: Site, tmp_path: P
 def test_the_writer_names_the_probes_of_every_possible_vip_holder(site: Site) -> None:
     """A drill runs only these to find its target."""
     singleton = next(item for item in LAYER.contribute(site).singletons if item.name == "database writer")
-    assert {(name, health.HAPROXY) for name in EVERYBODY} <= consulted([singleton.holder], "ctl1", EVERYBODY)
+    assert {(name, health.HAPROXY) for name in ALL_NODES} <= consulted([singleton.holder], "ctl1", ALL_NODES)

@@ -9,7 +9,7 @@ import real_haproxy
 from fournines.layers.layer import Site
 from fournines.layers.loadbalancer import artifacts
 
-SCENE = Path(__file__).with_name("astray_scene.py")
+SCENE = Path(__file__).with_name("changed_entry_scene.py")
 
 
 @real_haproxy.needed

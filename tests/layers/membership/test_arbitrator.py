@@ -191,12 +191,12 @@ def test_a_member_is_restarted_only_while_the_votes_of_the_rest_are_enough(
     values = dict(seen(node2=other).values["node2"])
     if device is not None:
         values[answers.DEVICE] = device
-    look = Snapshot({"node2": values}, {})
-    assert arbitrator.SPARE.evaluate(look, "node2").truth is allowed
-    guard = service(own, artifacts.COROSYNC_UNIT).others_ok
-    assert guard is not None
+    polled = Snapshot({"node2": values}, {})
+    assert arbitrator.SPARE.evaluate(polled, "node2").truth is allowed
+    precondition = service(own, artifacts.COROSYNC_UNIT).others_ok
+    assert precondition is not None
     links = {answers.LINKS: answers.Links(2, ())}
-    assert guard.evaluate(Snapshot({"node2": {**values, **links}}, {}), "node1").truth is allowed
+    assert precondition.evaluate(Snapshot({"node2": {**values, **links}}, {}), "node1").truth is allowed
 
 
 @pytest.mark.parametrize(("reply", "told"), [

@@ -16,7 +16,7 @@ RESOURCES = Resources(
                 Primitive("p_b", "systemd:b")),
     groups=(Group("g", ("p_a", "p_b")),))
 DESIRED = cib_load.read(cib.emit(Configuration((Property("stonith-enabled", "true"),), RESOURCES)))
-IN_FORCE = """
+RUNNING_CIB = """
 <cib epoch="7" num_updates="3" admin_epoch="0" have-quorum="1" dc-uuid="1"><configuration>
   <crm_config><cluster_property_set id="cib-bootstrap-options">
     <nvpair id="x1" name="dc-version" value="2.1.5"/><nvpair id="x2" name="stonith-enabled" value="true"/>
@@ -35,7 +35,7 @@ IN_FORCE = """
 
 
 def effective(constraint: str = "") -> cib_load.Element:
-    return cib_load.read(IN_FORCE % constraint)
+    return cib_load.read(RUNNING_CIB % constraint)
 
 
 def test_order_and_ids_that_only_xml_needs_make_no_difference() -> None:
@@ -44,7 +44,7 @@ def test_order_and_ids_that_only_xml_needs_make_no_difference() -> None:
 
 def test_the_digest_is_of_all_that_is_configured_and_of_nothing_else() -> None:
     digest = cib_load.digest(effective())
-    later = (IN_FORCE % "").replace('num_updates="3"', 'num_updates="4"').replace("\n", "\n  ")
+    later = (RUNNING_CIB % "").replace('num_updates="3"', 'num_updates="4"').replace("\n", "\n  ")
     assert cib_load.digest(cib_load.read(later)) == digest
     assert cib_load.digest(cib_load.read(later.replace('node="ctl2"', 'node="ctl1"'))) != digest
 
@@ -52,7 +52,7 @@ def test_the_digest_is_of_all_that_is_configured_and_of_nothing_else() -> None:
 def test_a_set_that_crm_resource_has_emptied_makes_no_difference() -> None:
     """As after ``--restart`` of a group's member."""
     def with_group(meta: str) -> list[str]:
-        now = IN_FORCE.replace('<group id="g">', f'<group id="g">{meta}') % ""
+        now = RUNNING_CIB.replace('<group id="g">', f'<group id="g">{meta}') % ""
         return cib_load.differences(cib_load.read(now), DESIRED)
 
     assert with_group('<meta_attributes id="g-meta_attributes"/>') == []
@@ -82,7 +82,7 @@ def test_what_others_wrote_stays() -> None:
 
 def test_unmanaged_resources_stay_unmanaged() -> None:
     """An operator has stopped it to restore a backup, while another applies a change."""
-    now = cib_load.read((IN_FORCE % "").replace(
+    now = cib_load.read((RUNNING_CIB % "").replace(
         '<primitive id="p_b" class="systemd" type="b"/>',
         '<primitive id="p_b" class="systemd" type="b"><meta_attributes id="p_b-meta_attributes">'
         '<nvpair id="m1" name="is-managed" value="false"/></meta_attributes></primitive>'

@@ -69,9 +69,9 @@ def test_an_unresponsive_gateway_is_reported(rc: int, truth: bool) -> None:
 def test_all_members_ping_the_same_hosts() -> None:
     three = site("three-node-active-passive")
     assert reach.hosts(three.cluster) == ("192.168.42.81", "192.168.42.82", "192.168.42.83")
-    (look,) = reach.resources(three, ONE).primitives
-    assert look.parameters["host_list"] == "192.168.42.81 192.168.42.82 192.168.42.83"
-    assert (look.parameters["timeout"], look.parameters["dampen"]) == ("2", "8")
+    (monitor,) = reach.resources(three, ONE).primitives
+    assert monitor.parameters["host_list"] == "192.168.42.81 192.168.42.82 192.168.42.83"
+    assert (monitor.parameters["timeout"], monitor.parameters["dampen"]) == ("2", "8")
 
 
 def test_an_own_or_external_arbitrator_is_pinged_too() -> None:

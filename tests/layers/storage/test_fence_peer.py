@@ -14,7 +14,7 @@ from fournines.layers.storage.node.fence_peer import BARRED, FENCED, TOO_OLD, UN
 
 T = TypeVar("T")
 # As Pacemaker 2.1.5 writes it: the survivor; fenced and off; Corosync is back and Pacemaker is not.
-WELL = 'in_ccm="true" crmd="online" join="member" expected="member"'
+HEALTHY = 'in_ccm="true" crmd="online" join="member" expected="member"'
 OFF = 'in_ccm="false" crmd="offline" join="down" expected="down"'
 BOOTS = 'in_ccm="true" crmd="offline" join="down" expected="down"'
 LOST = 'in_ccm="false" crmd="offline" join="member" expected="member"'
@@ -25,7 +25,7 @@ NAME, CLONE = "drbd-fence-by-handler-mysql-ms_drbd_mysql", "ms_drbd_mysql"
 def cib(state: str, constraint: str = "") -> Element:
     return ElementTree.fromstring(  # noqa: S314 - of this test
         f'<cib><configuration><constraints>{constraint}</constraints></configuration><status>'
-        f'<node_state id="1" uname="node1" {WELL}/><node_state id="2" uname="node2" {state}/>'
+        f'<node_state id="1" uname="node1" {HEALTHY}/><node_state id="2" uname="node2" {state}/>'
         "</status></cib>")
 
 
@@ -61,8 +61,8 @@ class Site:
         return fence_peer.fence(world, "mysql", CLONE, "node2", "node1")
 
 
-def _next(looks: list[T]) -> T:
-    return looks.pop(0) if len(looks) > 1 else looks[0]
+def _next(polls: list[T]) -> T:
+    return polls.pop(0) if len(polls) > 1 else polls[0]
 
 
 @pytest.mark.parametrize("state", [OFF, BOOTS, 'in_ccm="0" crmd="0" expected="down"',
@@ -95,13 +95,13 @@ def test_without_a_dc_it_waits() -> None:
 
 
 def test_an_online_peer_is_banned_only_if_it_responds() -> None:
-    assert Site([cib(WELL)]).fence() == BARRED
-    silent = Site([cib(WELL)], answers=False)   # lost a moment ago, and the token has not run out yet
+    assert Site([cib(HEALTHY)]).fence() == BARRED
+    silent = Site([cib(HEALTHY)], answers=False)   # lost a moment ago, and the token has not run out yet
     assert (silent.fence(), silent.placed) == (UNKNOWN, [])
 
 
 @pytest.mark.parametrize(("own", "state", "answer"), [
-    ("Consistent", OFF, TOO_OLD), ("Consistent", WELL, BARRED), ("Outdated", WELL, TOO_OLD),
+    ("Consistent", OFF, TOO_OLD), ("Consistent", HEALTHY, BARRED), ("Outdated", HEALTHY, TOO_OLD),
     ("Inconsistent", OFF, TOO_OLD), ("Unconfigured", OFF, TOO_OLD)])
 def test_a_possibly_outdated_replica_does_not_continue(own: str, state: str, answer: int) -> None:
     site = Site([cib(state)], [(own, "DUnknown")])
@@ -110,16 +110,16 @@ def test_a_possibly_outdated_replica_does_not_continue(own: str, state: str, ans
 
 
 def test_a_reconnected_peer_is_not_banned() -> None:
-    back = Site([cib(WELL)], [("UpToDate", "UpToDate")])
+    back = Site([cib(HEALTHY)], [("UpToDate", "UpToDate")])
     assert (back.fence(), back.placed) == (UNKNOWN, [])
-    meanwhile = Site([cib(WELL)], [("UpToDate", "DUnknown"), ("UpToDate", "UpToDate")])
+    meanwhile = Site([cib(HEALTHY)], [("UpToDate", "DUnknown"), ("UpToDate", "UpToDate")])
     assert (meanwhile.fence(), meanwhile.removed) == (UNKNOWN, [NAME])
 
 
 def test_an_existing_constraint_is_kept() -> None:
     ours = Site([cib(OFF, constraint("node1"))])
     assert (ours.fence(), ours.placed) == (FENCED, [])
-    theirs = Site([cib(WELL, constraint("node2"))])
+    theirs = Site([cib(HEALTHY, constraint("node2"))])
     assert (theirs.fence(), theirs.placed) == (UNKNOWN, [])
     assert "already restricted to node2" in theirs.told[-1]
     strange = Site([cib(OFF, f'<rsc_location id="{NAME}" rsc="{CLONE}" node="node1" score="1"/>')])
@@ -128,7 +128,7 @@ def test_an_existing_constraint_is_kept() -> None:
 
 def test_a_failed_constraint_is_retried() -> None:
     assert Site([cib(OFF)], may_place=[False, False, True]).fence() == FENCED
-    beaten = Site([cib(WELL), cib(WELL, constraint("node2"))], may_place=[False])
+    beaten = Site([cib(HEALTHY), cib(HEALTHY, constraint("node2"))], may_place=[False])
     assert (beaten.fence(), beaten.placed) == (UNKNOWN, [])
 
 

@@ -37,7 +37,7 @@ def test_the_interface_is_that_of_the_network() -> None:
 
 
 @pytest.fixture
-def stations() -> Iterator[tuple[str, str, str]]:
+def responders() -> Iterator[tuple[str, str, str]]:
     """Client, and two that could hold the address; the client's namespace has the bridge."""
     if os.getuid() != 0:
         pytest.skip("makes network namespaces")
@@ -66,8 +66,8 @@ def ask(client: str) -> list[str]:
     return found
 
 
-def test_every_responder_is_recorded(stations: tuple[str, str, str]) -> None:
-    client, one, other = stations
+def test_every_responder_is_recorded(responders: tuple[str, str, str]) -> None:
+    client, one, other = responders
     assert ask(client) == ["fail", "", "no reply"]
     ip("-n", one, "address", "add", "192.0.2.100/24", "dev", "eth0")
     assert ask(client) == ["ok", "02:00:00:00:00:01", ""]

@@ -119,13 +119,13 @@ async def test_a_wrong_key_is_reported(tenant: TenantSettings) -> None:
 
 async def test_a_new_connection_gets_a_new_number(tenant: TenantSettings) -> None:
     relay = Relay(tenant.ssh_port)
-    await relay.mend()
+    await relay.repair()
     workload = ConnectionWorkload(replace(tenant, ssh_port=relay.port), CONNECTION, 1.0)
     assert await started(workload) == ""
     assert [(await workload.attempt(value)).result for value in "ab"] == ["1", "1"]
     await relay.cut()
     assert (await workload.attempt("c")).outcome is not Outcome.OK
-    await relay.mend()
+    await relay.repair()
     async with asyncio.timeout(60):
         while (reply := await workload.attempt("d")).outcome is not Outcome.OK:  # noqa: ASYNC110
             await asyncio.sleep(0.1)

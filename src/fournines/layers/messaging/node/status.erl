@@ -23,8 +23,8 @@ case rabbit_boot_state:get() of
                 end,
         Replicas = fun(Q) -> maps:get(nodes, amqqueue:get_type_state(Q)) end,
         Local = fun(Q) -> element(1, amqqueue:get_pid(Q)) end,
-        Wanted = application:get_env(rabbit, quorum_cluster_size, 3),
-        Incomplete = [Label(Q) || Q <- Queues, length(Replicas(Q)) < min(Wanted, length(Members))],
+        Desired = application:get_env(rabbit, quorum_cluster_size, 3),
+        Incomplete = [Label(Q) || Q <- Queues, length(Replicas(Q)) < min(Desired, length(Members))],
         Unserved = fun(Q) ->
                        Serving = [State || Row <- ets:lookup(ra_state, Local(Q)), State <- [element(2, Row)],
                                            State =:= leader orelse State =:= follower],
@@ -32,10 +32,10 @@ case rabbit_boot_state:get() of
                    end,
         %% A queue exists before its replicas do, and a replica is neither leader nor follower during an
         %% election. Report only replicas that stay in such a state for a second.
-        Silent = fun Look(Qs, Again) ->
+        Silent = fun Poll(Qs, Again) ->
                      case lists:filter(Unserved, Qs) of
                          Left when Left =:= []; Again =:= 0 -> Left;
-                         Left -> timer:sleep(100), Look(Left, Again - 1)
+                         Left -> timer:sleep(100), Poll(Left, Again - 1)
                      end
                  end([Q || Q <- Queues, lists:member(node(), Replicas(Q))], 10),
         Led = [Q || Q <- Queues, element(2, amqqueue:get_pid(Q)) =:= node()],
