@@ -196,5 +196,4 @@ def refusal(line: str) -> str:
 
 
 def test_the_performance_page_stays_short() -> None:
-    words = [word for word in PERFORMANCE.read_text(encoding="utf-8").split() if re.search(r"\w", word)]
-    assert len(words) <= 1800
+    assert len(PERFORMANCE.read_text(encoding="utf-8").split()) <= 1800

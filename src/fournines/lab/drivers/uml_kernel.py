@@ -1,5 +1,6 @@
 """Fetches the User-Mode Linux kernel of a later Debian release, where processes start two to three times
-faster than with Debian 12's. The lab host's apt downloads it from its usual mirror and installs nothing.
+faster than with Debian 12's, which also fails on CPUs with AMX. The lab host's apt downloads it from its
+usual mirror and installs nothing.
 
 The kernel needs a newer C library than the host has. ``uml_start.py`` mounts that over the host's, in the
 machine's mount namespace only.

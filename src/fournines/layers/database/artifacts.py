@@ -62,11 +62,11 @@ def files(site: Site, spec: DatabaseSpec, node: Node) -> tuple[NodeFile, ...]:
 
 
 def server(site: Site, spec: DatabaseSpec, node: Node) -> ini.Document:
-    """MariaDB's configuration; docs/layers/database.md gives the reason for each setting."""
+    """MariaDB's configuration. Clients use the management network, and Galera the replication network."""
     members = site.cluster.controllers
     return ini.my_cnf({"mysqld": {
         "bind_address": node.management,
-        "skip_name_resolve": True,
+        "skip_name_resolve": True,   # logins do not depend on DNS, and hosts are never blocked
         "max_connections": connections.limit(site.cluster, "database"),
         "default_storage_engine": "InnoDB",
         "innodb_buffer_pool_size": f"{spec.buffer_pool_mib}M",

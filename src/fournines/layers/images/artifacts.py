@@ -1,4 +1,8 @@
-"""The files of the images layer: glusterd's configuration, the mount, and the brick watchdog."""
+"""The files of the images layer: glusterd's configuration, the mount, and the brick watchdog.
+
+The watchdog does not use ``gluster volume start force``. That needs the lock of every glusterd, and would
+also start bricks that an operator stopped.
+"""
 
 from __future__ import annotations
 

@@ -261,7 +261,10 @@ def _check_options(timers: Timers, listener: Listener) -> Line:
 
 def _agent_check(timers: Timers, listener: Listener) -> Line:
     """5.2 agent-check: the agent returns a weight. Requests in flight continue at weight 0, and an
-    unreachable agent changes nothing."""
+    unreachable agent changes nothing.
+
+    ``observe layer7`` is not used, because one client that provokes errors could take out every server.
+    """
     if not listener.agent_port:
         return ()
     return ("agent-check", "agent-port", listener.agent_port,

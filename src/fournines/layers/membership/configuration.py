@@ -54,7 +54,10 @@ def _configuration(site: Site, asked: Resources) -> Configuration:
 
 
 def _properties(site: Site) -> dict[str, str]:
-    """See docs/layers/membership.md for the reason of each."""
+    """The cluster options. Each timer's definition gives its reason.
+
+    Pacemaker's start at boot is not delayed, because it starts no resource while a Corosync member has none.
+    """
     def duration(name: str) -> str:
         return f"{site.timers.seconds(f'pacemaker.{name}'):g}s"
 

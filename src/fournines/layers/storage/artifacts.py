@@ -73,7 +73,8 @@ def common(site: Site, spec: StorageSpec) -> drbd.Document:
             drbd.section("disk", [
                 # Writes block when the peer is silent, until it is known to be fenced.
                 ("fencing", "resource-and-stonith"),
-                # A failed disk is detached, and the peer's is used over the network.
+                # A failed disk is detached, and the peer's is used over the network. There is no
+                # disk-timeout, because DRBD's manual warns that it can corrupt memory.
                 ("on-io-error", "detach"),
                 # A fixed rate, because the dynamic controller starts slowly each time.
                 ("c-plan-ahead", 0),

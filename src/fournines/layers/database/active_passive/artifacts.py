@@ -49,7 +49,7 @@ def files(site: Site, spec: DatabaseSpec, volume: Volume) -> tuple[NodeFile, ...
 
 
 def server(site: Site, spec: DatabaseSpec) -> ini.Document:
-    """MariaDB's configuration; docs/layers/database.md gives the reason for each setting."""
+    """MariaDB's configuration."""
     pool = f"{spec.buffer_pool_mib}M"
     return ini.my_cnf({"mysqld": {
         # The HA Guide's 50.56.179.138 is not in its own cluster. The VIP starts first, see resources.py.
