@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import time
 
 import pytest
 
@@ -35,6 +36,15 @@ def address(plane: ControlPlane) -> str:
 
 def other_than(node: str) -> str:
     return next(name for name in MACHINES if name != node)
+
+
+def wait_for_the_instance_to_start(plane: ControlPlane, node: str) -> None:
+    """Poll seldom and cheaply. The probes of verify would slow the boot of the emulated machine."""
+    def started() -> bool:
+        time.sleep(20)
+        return bool(on(plane.lab, node, "sh", "-c", "ls /run/libvirt/qemu/instance-*.pid || true"))
+
+    eventually(started, f"{node} starts its instance", BOOT_S)
 
 
 def assert_reached_on_the_vlan(plane: ControlPlane, address: str) -> None:
@@ -113,6 +123,7 @@ def test_a_machine_returns_from_a_power_loss_with_swapped_disks(plane: ControlPl
     assert plane.run("lab", "disk", node, "/dev/sdb", "swap", "--with", "/dev/sda").code == 0
     reset_through_bmc(plane.lab, node, "On")
     machine.wait_up(BOOT_S)
+    wait_for_the_instance_to_start(plane, node)
     plane.wait_healthy(BOOT_S)
 
     assert on(plane.lab, node, "findmnt", "-no", "SOURCE", "/") != system
