@@ -54,10 +54,7 @@ def _configuration(site: Site, asked: Resources) -> Configuration:
 
 
 def _properties(site: Site) -> dict[str, str]:
-    """The cluster options. Each timer's definition gives its reason.
-
-    Pacemaker's start at boot is not delayed, because it starts no resource while a Corosync member has none.
-    """
+    """The cluster options. Each timer's definition gives its reason."""
     def duration(name: str) -> str:
         return f"{site.timers.seconds(f'pacemaker.{name}'):g}s"
 
