@@ -131,7 +131,8 @@ class RunningConfig:
         return Step(
             restart_of(self.layer, self.resource), on, dict.fromkeys(self.nodes, (command,)),
             why=f"it runs with an older configuration; {why}", unless=unless, needs=tuple(needs), alone=True,
-            until=Gate(All((self._nowhere("older"), runs_on_one(self.resource, self.nodes))), _STARTED_S))
+            until=Gate(All((self._nowhere("older"), runs_on_one(self.resource, self.nodes))), _STARTED_S),
+            notice=f"{self.service} restarts on its only active node: {why}")
 
     def invariant(self) -> Invariant:
         """It runs with the files on disk."""

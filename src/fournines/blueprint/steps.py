@@ -91,6 +91,8 @@ class Step:
     precondition holds, so that a broken cluster can still be repaired."""
     group: str = ""
     """Rolling steps of one group and wave change each node together."""
+    notice: str = ""
+    """What tenants notice of it, for plans. Empty if other members take over."""
 
 
 # The names of the steps that the engine derives. Layers refer to those steps only through these functions,
@@ -190,3 +192,5 @@ class Service:
     """Takes the place of the restart where it applies, unless other files have changed too."""
     group: str = ""
     """The units of a group restart together on each node. Only for those that need no quorum or order."""
+    notice: str = ""
+    """The ``Step.notice`` of its restart."""

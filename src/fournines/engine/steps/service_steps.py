@@ -225,7 +225,8 @@ def _restart_jointly(layer: str, service: Service, install: Mapping[str, Sequenc
         return ()
     stop = Step(f"{layer}: stop {service.unit} on all nodes", On.ROLLING,
                 dict.fromkeys(service.nodes, (Unit("stop", service.unit, timeout_s),)),
-                why=joint.why, unless=joint.unless, needs=(after, *service.needs, *joint.needs))
+                why=joint.why, unless=joint.unless, needs=(after, *service.needs, *joint.needs),
+                notice=f"{service.unit} is down on all nodes at once: {joint.why}")
     return (stop, Step(f"{layer}: start {service.unit} again on all nodes", On.EACH,
                        {node: (*requests, Unit("start", service.unit, timeout_s))
                         for node, requests in install.items()},
@@ -258,7 +259,8 @@ def _change(layer: str, service: Service, desired: _StartFiles, owned: Mapping[s
         only_if=All(preconditions) if preconditions else None,
         refusal=f"bring the other members back first (fournines status), then apply again; "
                 f"{service.unit} is unchanged" + (f"; {service.refusal}" if service.refusal else ""),
-        until=until, needs=(after, *service.before_change), unit=service.unit, group=service.group)
+        until=until, needs=(after, *service.before_change), unit=service.unit, group=service.group,
+        notice=service.notice)
 
 
 def _owned(layer: str, service: Service, node: str, files: Sequence[NodeFile]) -> tuple[NodeFile, ...]:

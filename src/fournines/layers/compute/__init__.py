@@ -74,9 +74,11 @@ def _services(site: Site, steps: tuple[Step, ...]) -> tuple[Service, ...]:
                 Gate(health.LIBVIRT_ANSWERS, _READY_S)),
         Service(migration.UNIT, nodes, migration.SERVER_FILES, Gate(Fact(health.SSH), _READY_S)),
         Service(artifacts.METADATA_UNIT, nodes, artifacts.METADATA_FILES,
-                Gate(All((Fact(health.METADATA), health.metadata_agent_alive(site))), _REGISTERED_S)),
+                Gate(All((Fact(health.METADATA), health.metadata_agent_alive(site))), _REGISTERED_S),
+                notice="instances get no metadata while their compute's agent restarts"),
         Service(artifacts.NOVA_UNIT, nodes, artifacts.NOVA_FILES,
-                Gate(All((Fact(health.NOVA), up)), _REGISTERED_S), needs=before_nova),
+                Gate(All((Fact(health.NOVA), up)), _REGISTERED_S), needs=before_nova,
+                notice="instances keep running, but actions on them wait while their nova-compute restarts"),
         *telemetry.services(site.cluster, nodes),
     )
 
