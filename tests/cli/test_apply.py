@@ -76,7 +76,7 @@ def test_plan_apply_plan(file: Path, world: World, capsys: pytest.CaptureFixture
     assert run("plan", file, "--via", "ssh") == 2
     shown = capsys.readouterr().out
     assert "wave 1" in shown
-    assert "ctl2  not installed: store-server front" in shown
+    assert "ctl1, ctl2, ctl3  not installed: store-server front" in shown
     assert run("apply", file, "--via", "ssh") == 0
     assert "done in" in capsys.readouterr().out
     assert run("plan", file, "--via", "ssh") == 0
@@ -89,6 +89,8 @@ def test_plan_apply_plan(file: Path, world: World, capsys: pytest.CaptureFixture
 
 def test_a_plan_is_in_words_and_verbose_has_the_facts(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert run("plan", file) == 2
+    assert "only if" not in capsys.readouterr().out
+    assert run("plan", file, "--details") == 2
     in_words = capsys.readouterr().out
     assert "only if: store state is ready (not yet: the store state check does not answer)" in in_words
     assert "store.state" not in in_words
@@ -322,7 +324,8 @@ def test_apply_prints_a_line_per_layer_and_every_step_with_verbose(file, world, 
     assert run("apply") == 0
     lines = [re.sub(r"[\d.]+ s\b", "T", " ".join(line.split()))
              for line in capsys.readouterr().out.splitlines()]
-    assert lines == ["demo: 19 actions", "T packages done, 3 actions", "T store done, 10 actions",
+    assert lines == ["Changes", "6 paths on ctl1, ctl2, ctl3: new", "",
+                     "demo: 19 actions", "T packages done, 3 actions", "T store done, 10 actions",
                      "T front done, 6 actions", "done in T: 19 done"]
     world.nodes["ctl1"].files["/etc/store/motd"] = FakeFile(b"hello\n")
     assert run("apply", "--verbose") == 0

@@ -90,7 +90,7 @@ def test_the_quoted_plan_matches_the_plan_view() -> None:
     """The excerpt in the how-to must appear in the plan view's own test."""
     quoted = (ROOT / "docs" / "how-to" / "read-a-plan.md").read_text(encoding="utf-8")
     view = (ROOT / "tests" / "report" / "cluster" / "test_plan_view.py").read_text(encoding="utf-8")
-    block = re.search(r"^    wave 1\n(?:    .*\n)+", quoted, flags=re.MULTILINE)
+    block = re.search(r"^    Changes\n(?:    .*\n|\n(?=    ))+", quoted, flags=re.MULTILINE)
     assert block
     assert textwrap.dedent(block[0]) in view
 

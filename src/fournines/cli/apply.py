@@ -43,17 +43,20 @@ def plan(
     as_json: Json = False, via: ViaOption = Via.AUTO, ssh_config: SshConfig = None,
     no_preflight: NoPreflight = False,
     verbose: Annotated[bool, typer.Option(
-        "--verbose", "-v", help="Give reasons and conditions as raw facts, with probe errors.")] = False,
+        "--verbose", "-v", help="Like --details, with raw facts and probe errors.")] = False,
+    details: Annotated[bool, typer.Option(
+        "--details", help="Show each action with its requests, diffs and conditions.")] = False,
 ) -> int:
     """Show what `apply` would do, on which nodes, in which order and why. Changes no node.
 
-    On real hosts it begins with a preflight: platform, addresses, disk, memory, clock, ports and upgrades.
-    It compares the file with the one that was applied last, and names the changes that users will notice.
+    It opens with the changed options, the services that restart and what tenants will notice.
+    On real hosts it first runs a preflight: platform, addresses, disk, memory, clock, ports and upgrades.
 
     Exit code 0: nothing to do; 2: there are changes; 1: an error or an unreachable node. An unreachable
     compute-only node is skipped, and gives 1 only if there are no other changes.
 
-    Examples: `fournines plan` · `fournines plan cluster.yaml --via ssh --out plan.json`
+    Examples: `fournines plan` · `fournines plan --details` ·
+    `fournines plan cluster.yaml --via ssh --out plan.json`
     """
     opened = open_cluster(file)
     opened.tell_warnings()
@@ -74,7 +77,7 @@ def plan(
         from fournines.report.cluster.plan_view import show_plan
         from fournines.report.console import screen
 
-        show_plan(screen(), plan, raw=verbose)
+        show_plan(screen(), plan, raw=verbose, details=details)
         if out is not None:
             print(f"saved; to apply exactly this plan: fournines apply {out}")
     return plan.exit_code
@@ -88,8 +91,9 @@ def apply(
 ) -> int:
     """Bring the nodes to the state in the cluster file, then check every invariant.
 
-    A second run changes nothing, and an interrupted run continues when repeated. A saved plan is refused if
-    anything that it relied on has changed. After changes, the invariants get up to two minutes to hold.
+    It opens like `plan`. A second run changes nothing, and an interrupted run continues when repeated.
+    A saved plan is refused if anything that it relied on has changed.
+    After changes, the invariants get up to two minutes to hold.
     A compute-only node that is unreachable or fails is skipped, and the other nodes are finished.
     It is refused while another run holds the cluster's lock, or if your secret store is outdated: see `pull`.
     On a terminal it asks before a change that users will notice. Otherwise it warns and proceeds.
@@ -106,5 +110,5 @@ def apply(
     opened = open_cluster(saved.cluster_file if saved else file)
     opened.tell_warnings()
     return bring_about(opened, via, ssh_config, as_json=as_json, saved=saved.plan if saved else None,
-                       verbose=verbose, preflight=not no_preflight,
+                       verbose=verbose, preflight=not no_preflight, overview=True,
                        ask=not yes and saved is None and sys.stdin is not None and sys.stdin.isatty())

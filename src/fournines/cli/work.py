@@ -30,17 +30,35 @@ READER_GONE = (OSError, SystemExit)
 
 def bring_about(opened: Opened, via: Via, ssh_config: Path | None, *, as_json: bool,
                 saved: Plan | None = None, verbose: bool = False, preflight: bool = True,
-                ask: bool = False) -> int:
-    """Apply, print the progress, and return the exit code. With ``ask``, confirm disruptive changes first."""
+                ask: bool = False, overview: bool = False) -> int:
+    """Apply, print the progress, and return the exit code.
+
+    With ``ask``, confirm disruptive changes first. With ``overview``, open with that of the plan.
+    """
     accepted: tuple[Finding, ...] | None = () if ask else None
     content = opened.file.read_bytes()
+    reviewed: Plan | None = None
+
+    def review(plan: Plan | None) -> None:
+        nonlocal reviewed
+        if plan is None or as_json or not overview or plan.blocking:
+            return
+        if reviewed is None or reviewed.waves != plan.waves:
+            from fournines.report.cluster.plan_overview import show_overview
+            from fournines.report.console import screen
+
+            with suppress(*READER_GONE):
+                show_overview(screen(), plan, warnings=False)   # they go to standard error
+        reviewed = plan
+
     while True:
         run = partial(apply, opened, saved, via=via, ssh_config=ssh_config, on_notice=print_note,
                       preflight=preflight, accepted=accepted)
         try:
-            return _shown(run, opened, via, as_json=as_json, verbose=verbose)
+            return _shown(run, review, opened, via, as_json=as_json, verbose=verbose)
         except Unconfirmed as question:   # the lock is free while the operator thinks
             accepted = question.disruptive
+            review(question.plan)
         for finding in accepted:
             print(f"{finding.severity}: {finding.as_lines()}", file=sys.stderr)
         confirm("Apply these changes?", yes=False, hint="add --yes")
@@ -48,17 +66,22 @@ def bring_about(opened: Opened, via: Via, ssh_config: Path | None, *, as_json: b
             raise PlanStale(f"{opened.file} has changed meanwhile, so nothing was done", hint="apply again")
 
 
-def _shown(run: Callable[..., ApplyEnded], opened: Opened, via: Via, *, as_json: bool, verbose: bool) -> int:
+def _shown(run: Callable[..., ApplyEnded], review: Callable[[Plan], None], opened: Opened, via: Via, *,
+           as_json: bool, verbose: bool) -> int:
     if as_json:
         return EXIT_CODES.get(run(on_event=print_json).outcome, 1)
     from fournines.report.cluster.progress import ApplyView
 
     with ApplyView(verbose=verbose) as view:
+        def begin(plan: Plan) -> None:
+            review(plan)
+            view.expect(plan)
+
         def show(event: Event) -> None:
             with suppress(*READER_GONE):
                 view.tell(event)
 
-        ended = run(on_plan=view.expect, on_event=show)
+        ended = run(on_plan=begin, on_event=show)
     if ended.outcome in ("done", "partial") and has_keystone(opened):
         with suppress(*READER_GONE):
             print(_how_to_log_in(opened, via))

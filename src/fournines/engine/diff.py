@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator, Sequence
 from itertools import takewhile
 
 Mask = Callable[[str], str]
@@ -15,8 +15,6 @@ def masked_diff(path: str, old: bytes, new: bytes, mask: Mask) -> str:
     ``mask`` knows only the current secrets. So if a new line has a secret, the rest of every line with the
     same prefix is hidden, in the old text too. If a secret has no prefix, neither text is shown.
     """
-    import difflib  # only a plan with changed files needs it
-
     try:
         before, after = old.decode(), new.decode()
     except UnicodeDecodeError:
@@ -27,7 +25,14 @@ def masked_diff(path: str, old: bytes, new: bytes, mask: Mask) -> str:
         return f"--- {path}\n+++ {path}\n{HIDDEN}: its lines are secrets"
     shown_before = [_hide_rest(mask(line), prefixes) for line in before.splitlines()]
     shown_after = [_hide_rest(line, prefixes) for line in shown_after]
-    return "\n".join(difflib.unified_diff(shown_before, shown_after, path, path, lineterm="", n=2))
+    return "\n".join(unified_diff(path, shown_before, shown_after))
+
+
+def unified_diff(path: str, old: Sequence[str], new: Sequence[str]) -> Iterator[str]:
+    """The lines of the diff, of which the first two name the file. Nothing is hidden."""
+    import difflib  # only a plan with changed files needs it
+
+    return difflib.unified_diff(old, new, path, path, lineterm="", n=2)
 
 
 def _prefixes(text: str, mask: Mask) -> frozenset[str]:

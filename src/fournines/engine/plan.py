@@ -10,6 +10,27 @@ from fournines.findings import Finding, Severity
 
 
 @dataclass(frozen=True, slots=True)
+class OptionChange:
+    """An option of an INI file whose value changes. Secrets are masked, so both values may read the same."""
+
+    section: str
+    name: str
+    old: tuple[str, ...]
+    """The value of each line that sets the option. Empty if it is not set."""
+    new: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class Interruption:
+    """What a step does to a running service."""
+
+    act: str
+    """restart, reload or stop."""
+    service: str
+    """A systemd unit or a Pacemaker resource."""
+
+
+@dataclass(frozen=True, slots=True)
 class FileChange:
     """A file or directory that will be written."""
 
@@ -17,11 +38,14 @@ class FileChange:
     drift: str
     """How it differs from the desired state."""
     diff: str = ""
-    """A unified diff with secrets masked. Empty for a new or secret file, or if the content stays."""
+    """A unified diff with secrets masked. Empty for a new file, a key, or options with secrets."""
     secret: bool = False
-    """The whole file is secret."""
+    """The file holds secrets."""
     rewrites: bool = False
     """The file exists already."""
+    options: tuple[OptionChange, ...] = ()
+    unmanaged: bool = False
+    """Fournines did not write the present content, which is usually a package's default."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,6 +55,8 @@ class Words:
     reason: str
     precondition: str = ""
     gate: str = ""
+    unmet: str = ""
+    """What was found instead, if the precondition does not hold yet."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,6 +89,9 @@ class PlannedStep:
     """In the order in which they start."""
     batch: int = 0
     """For a rolling step: the most compute-only nodes that it changes at once. 0 if it changes none."""
+    interruptions: tuple[Interruption, ...] = ()
+    notice: str = ""
+    """What tenants notice of the step, if anything."""
 
 
 @dataclass(frozen=True, slots=True)

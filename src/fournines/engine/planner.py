@@ -14,10 +14,13 @@ from fournines.blueprint.steps import On, Step
 from fournines.engine import graph, os_release
 from fournines.engine.batches import batch_limit
 from fournines.engine.compile import Blueprint
-from fournines.engine.diff import Mask, masked_diff
+from fournines.engine.diff import Mask
 from fournines.engine.fingerprint import fingerprint
 from fournines.engine.observe import consulted
 from fournines.engine.plan import Action, FileChange, Plan, PlannedStep, Wave, Words
+from fournines.engine.review.contents import Comparison, Versions, compare, has_public_lines
+from fournines.engine.review.interruptions import interruptions, notice
+from fournines.engine.review.secrecy import References
 from fournines.engine.steps.decide import (
     CHECKED_AGAIN,
     Decision,
@@ -35,23 +38,28 @@ from fournines.findings import Finding, Severity
 
 Contents = Mapping[tuple[str, str], bytes]
 """The current content of files, by (node, path)."""
-_Diff = Callable[[str, WriteFile], str]
+_Compare = Callable[[str, WriteFile, bool], Comparison]
 _Decided = Mapping[str, tuple[Decision, ...]]
 _NAMED = 3   # how many steps an error about an unreachable node lists
 
 
-def make_plan(blueprint: Blueprint, snapshot: Snapshot, mask: Mask, old: Contents | None = None) -> Plan:
+def make_plan(blueprint: Blueprint, snapshot: Snapshot, mask: Mask, old: Contents | None = None,
+              references: References | None = None) -> Plan:
     """Plan the actions that bring the nodes to the blueprint.
 
     ``mask`` hides secrets in all text. ``old`` has the current content of files, for diffs. To learn which
-    files to read, plan without it and call ``contents_to_read``.
+    files to read, plan without it and call ``contents_to_read``. Without ``references``, nothing of a secret
+    file is shown.
     """
     mask = cache(mask)   # many nodes have the same text
-    masked = cache(partial(masked_diff, mask=mask))
+    known = references or References({})
+    compared = cache(partial(compare, mask=mask, unchecked=known.unchecked))
 
-    def diff_of(node: str, request: WriteFile) -> str:
+    def diff_of(node: str, request: WriteFile, secret: bool) -> Comparison:
         before = (old or {}).get((node, request.path))
-        return "" if before is None else masked(request.path, before, request.content)
+        if before is None:
+            return Comparison()
+        return compared(Versions(request.path, before, request.content, secret, known.of(node, request.path)))
 
     decided = _after_installing(blueprint, {step.name: decide(step, snapshot) for step in blueprint.steps})
     wording = Wording(snapshot, (probe.name for probe in blueprint.probes))
@@ -77,6 +85,20 @@ def contents_to_read(plan: Plan) -> tuple[tuple[str, str], ...]:
                                for change in action.changes if change.rewrites and not change.secret))
 
 
+def secret_contents_to_read(plan: Plan, blueprint: Blueprint,
+                            references: References) -> tuple[tuple[str, str], ...]:
+    """The (node, path) of secret files that will change and are more than a key. Keys stay on their nodes."""
+    changing = {(action.node, change.path) for action in plan.actions
+                for change in action.changes if change.rewrites and change.secret}
+    readable = []
+    for node, files in blueprint.files.items():
+        for file in files:
+            place = (node, file.path)
+            if place in changing and has_public_lines(file.content, references.of(*place)):
+                readable.append(place)
+    return tuple(readable)
+
+
 def _after_installing(blueprint: Blueprint, decided: _Decided) -> _Decided:
     """A unit that is not enabled now may be once its package is installed, so keep the steps that disable."""
     installing = {each.node for each in decided.get(INSTALL, ()) if each.verdict is DecisionKind.ACT}
@@ -92,7 +114,7 @@ def _after_installing(blueprint: Blueprint, decided: _Decided) -> _Decided:
 
 
 def _planned(blueprint: Blueprint, step: Step, decisions: Sequence[Decision], snapshot: Snapshot, mask: Mask,
-             diff_of: _Diff, wording: Wording) -> PlannedStep:
+             diff_of: _Compare, wording: Wording) -> PlannedStep:
     actions = []
     since = " of the last progress" if step.until and step.until.meter else ""
     within = f" (within {step.until.timeout_s:g} s{since})" if step.until else ""
@@ -111,10 +133,12 @@ def _planned(blueprint: Blueprint, step: Step, decisions: Sequence[Decision], sn
             changes=_changes(blueprint, requests, snapshot, node, diff_of),
             precondition=mask(precondition_now(step.only_if, snapshot, node)) if step.only_if else "",
             gate=gate, words=_words(step, decision, desired, wording, mask)))
-    if step.on is not On.ROLLING or not any(action.node in blueprint.computes for action in actions):
-        return PlannedStep(step.name, step.on, step.why, tuple(actions))
-    actions.sort(key=lambda action: action.node in blueprint.computes)
-    return PlannedStep(step.name, step.on, step.why, tuple(actions), _batch(blueprint, step))
+    batch = 0
+    if step.on is On.ROLLING and any(action.node in blueprint.computes for action in actions):
+        actions.sort(key=lambda action: action.node in blueprint.computes)
+        batch = _batch(blueprint, step)
+    interrupted = dict.fromkeys(item for action in actions for item in interruptions(step, action.node))
+    return PlannedStep(step.name, step.on, step.why, tuple(actions), batch, tuple(interrupted), notice(step))
 
 
 def _words(step: Step, decision: Decision, desired: Words, wording: Wording, mask: Mask) -> Words:
@@ -124,10 +148,13 @@ def _words(step: Step, decision: Decision, desired: Words, wording: Wording, mas
     if step.unless is not None and wording.is_raw(reason):
         again = CHECKED_AGAIN if reason.endswith(CHECKED_AGAIN) else ""
         reason = mask(wording.found(step.unless, node)) + again
-    if step.only_if is not None:
-        precondition += " (holds)" if wording.holds(step.only_if, node) else \
-            f" (not yet: {wording.found(step.only_if, node)})"
-    return Words(reason, mask(precondition), mask(desired.gate))
+    unmet = ""
+    if step.only_if is not None and wording.holds(step.only_if, node):
+        precondition += " (holds)"
+    elif step.only_if is not None:
+        unmet = wording.found(step.only_if, node)
+        precondition += f" (not yet: {unmet})"
+    return Words(reason, mask(precondition), mask(desired.gate), mask(unmet))
 
 
 def _is_skipped(blueprint: Blueprint, snapshot: Snapshot, step: Step, node: str) -> bool:
@@ -149,18 +176,18 @@ def _is_bookkeeping(request: Request) -> bool:
 
 
 def _changes(blueprint: Blueprint, requests: Sequence[Request], snapshot: Snapshot, node: str,
-             diff_of: _Diff) -> tuple[FileChange, ...]:
+             diff_of: _Compare) -> tuple[FileChange, ...]:
     desired: dict[str, NodeFile] = {item.path: item for item in blueprint.files[node]}
     changes = []
     for request in requests:
         if not isinstance(request, WriteFile | MakeDirectory) or _is_bookkeeping(request):
             continue
         secret = request.path in desired and desired[request.path].secret
-        diff = diff_of(node, request) if isinstance(request, WriteFile) and not secret else ""
+        compared = diff_of(node, request, secret) if isinstance(request, WriteFile) else Comparison()
         seen = file_state(snapshot, node, request.path)
-        changes.append(FileChange(request.path, drift(request, snapshot, node), diff, secret,
-                                  rewrites=isinstance(request, WriteFile) and seen is not None
-                                  and bool(seen.sha256)))
+        rewrites = isinstance(request, WriteFile) and seen is not None and bool(seen.sha256)
+        changes.append(FileChange(request.path, drift(request, snapshot, node), compared.diff, secret,
+                                  rewrites, compared.options, compared.unmanaged))
     return tuple(changes)
 
 

@@ -6,6 +6,7 @@ import sys
 from collections.abc import Mapping, Sequence
 
 from rich.console import Console
+from rich.padding import Padding
 from rich.text import Text
 
 from fournines.blueprint.files import NodeFile
@@ -28,6 +29,14 @@ def plain_screen() -> Console:
 def line(*parts: str | tuple[str, str]) -> Text:
     """A line made of strings and (string, style) pairs."""
     return Text.assemble(*parts)
+
+
+def indented(console: Console, text: Text, columns: int) -> None:
+    """Print with an indent. Long lines wrap below it on a terminal, and are not wrapped in a pipe."""
+    if console.is_terminal:
+        console.print(Padding(text, (0, 0, 0, columns), expand=False))
+    else:
+        console.print(Text(" " * columns).append_text(text), soft_wrap=True)
 
 
 def seconds(duration_s: float) -> str:

@@ -18,7 +18,16 @@ from fournines.engine.events import (
     StepBegan,
     StepSkipped,
 )
-from fournines.engine.plan import Action, FileChange, Plan, PlannedStep, Wave, Words
+from fournines.engine.plan import (
+    Action,
+    FileChange,
+    Interruption,
+    OptionChange,
+    Plan,
+    PlannedStep,
+    Wave,
+    Words,
+)
 from fournines.findings import Finding, Severity
 from fournines.report.cluster.plan_view import show_plan
 from fournines.report.cluster.progress import ApplyView
@@ -48,10 +57,52 @@ def console(*, terminal: bool = False) -> tuple[Console, StringIO]:
                    color_system=None), out
 
 
+def test_a_plan_opens_with_what_a_reviewer_needs() -> None:
+    def restart(layer: str, unit: str, path: str, nodes: tuple[str, ...], notice: str = "") -> Wave:
+        name = f"{layer}: restart {unit}"
+        option = OptionChange("DEFAULT", "cpu_allocation_ratio", ("4.0",), ("2.0",))
+        change = FileChange(path, f"{path} has other content", secret=True, rewrites=True, options=(option,))
+        actions = tuple(replace(action(node), step=name, changes=(change,)) for node in nodes)
+        interruptions = (Interruption("restart", unit),)
+        return Wave((PlannedStep(name, On.ROLLING, "", actions, 0, interruptions, notice),))
+
+    screen, out = console()
+    show_plan(screen, Plan("demo", "", (
+        restart("api", "nova-api.service", "/etc/nova/nova.conf", ("ctl1", "ctl2")),
+        restart("compute", "nova-compute.service", "/etc/nova/nova-compute.conf", ("cmp1",),
+                "instances keep running, but actions on them wait while their nova-compute restarts"))))
+    assert out.getvalue() == """\
+Changes
+  /etc/nova/nova.conf, /etc/nova/nova-compute.conf on cmp1, ctl1, ctl2
+    [DEFAULT] cpu_allocation_ratio: 4.0 -> 2.0
+
+Restarts
+  restart nova-api on ctl1, ctl2 (one at a time)
+  restart nova-compute on cmp1
+
+What tenants will notice
+  instances keep running, but actions on them wait while their nova-compute restarts
+
+wave 1
+  api: restart nova-api.service on ctl1, ctl2
+wave 2
+  compute: restart nova-compute.service on cmp1
+3 actions on 3 nodes in 2 waves
+"""
+
+
+def test_a_restart_whose_precondition_fails_is_named_without_the_details() -> None:
+    waiting = replace(action("ctl1"), words=Words("", unmet="on ctl2: database state is Joiner"))
+    step = replace(PLAN.steps[0], actions=(waiting,), interruptions=(Interruption("restart", "mariadb"),))
+    screen, out = console()
+    show_plan(screen, replace(PLAN, waves=(Wave((step,)),)))
+    assert "is refused on ctl1 if this remains: on ctl2: database state is Joiner\n" in out.getvalue()
+
+
 def test_a_plan_says_where_why_when_and_what() -> None:
     screen, out = console()
-    show_plan(screen, PLAN)
-    assert out.getvalue() == """\
+    show_plan(screen, PLAN, details=True)
+    assert out.getvalue().partition("\n\n")[2] == """\
 wave 1
   database: restart mariadb.service (one at a time): older configuration
     ctl1  /etc/my.cnf has other content
@@ -75,7 +126,7 @@ def test_the_raw_facts_are_shown_on_request_and_for_a_plan_without_words() -> No
     old = replace(PLAN.steps[0], actions=(replace(action("ctl1"), words=None),))
     for plan, raw in ((PLAN, True), (replace(PLAN, waves=(Wave((old,)),)), False)):
         screen, out = console()
-        show_plan(screen, plan, raw=raw)
+        show_plan(screen, plan, raw=raw, details=True)
         assert "only if: database.state.serving is true (holds)\n" in out.getvalue()
         assert "then wait until: database.state.serving is true\n" in out.getvalue()
 

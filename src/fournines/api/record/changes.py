@@ -34,9 +34,10 @@ _STOP_S = 300.0
 class Unconfirmed(Refused):
     """The plan has disruptive changes that the caller has not accepted. Nothing was changed."""
 
-    def __init__(self, disruptive: tuple[Finding, ...]) -> None:
+    def __init__(self, disruptive: tuple[Finding, ...], plan: Plan | None = None) -> None:
         super().__init__("\n".join(each.summary for each in disruptive), hint="accept them, or undo the edit")
         self.disruptive = disruptive
+        self.plan = plan
 
 
 @dataclass(frozen=True, slots=True)
@@ -136,10 +137,10 @@ async def pending(opened: Opened, store: SecretStore, nodes: Mapping[str, Node])
 
 
 def announce(disruptive: tuple[Finding, ...], accepted: Collection[Finding] | None,
-             on_notice: Notify) -> None:
+             on_notice: Notify, plan: Plan | None = None) -> None:
     """Tell of the changes, or with ``accepted`` raise ``Unconfirmed`` unless it has them all."""
     if accepted is None:
         for finding in disruptive:
             on_notice(finding.as_lines())
     elif not set(disruptive) <= set(accepted):
-        raise Unconfirmed(disruptive)
+        raise Unconfirmed(disruptive, plan)
