@@ -15,7 +15,7 @@ from fournines.api.operations import roster
 from fournines.api.operations.backup.progress import refuse_half_loaded
 from fournines.api.operations.fernet_state import note_keys
 from fournines.api.operations.lab_nodes import boot_added_machines, predates_lab
-from fournines.api.planning import check_hosts, snapshot_for_plan
+from fournines.api.planning import check_hosts, plan_with_diffs
 from fournines.api.record import applied
 from fournines.api.record.changes import announce, pending
 from fournines.api.record.precondition import locked, refuse_outdated_store
@@ -29,7 +29,6 @@ from fournines.engine.journal import Journal, last_run
 from fournines.engine.lock import only_one
 from fournines.engine.plan import Plan
 from fournines.engine.plan_file import refuse_stale
-from fournines.engine.planner import make_plan
 from fournines.findings import Finding, Severity
 from fournines.nodes.node import Node
 
@@ -83,7 +82,7 @@ async def apply_connected(opened: Opened, store: SecretStore, nodes: Mapping[str
         return adapt(whole) if adapt else changes.completed(whole, stage, store)
 
     async def planned(blueprint: Blueprint) -> Plan:
-        return make_plan(blueprint, await snapshot_for_plan(blueprint, nodes), store.mask)
+        return await plan_with_diffs(blueprint, nodes, store.mask, stage, changes.former)
 
     async def carry_out(plan: Plan, blueprint: Blueprint) -> ApplyEnded:
         before = last_run(opened.state)
@@ -127,7 +126,7 @@ async def apply_connected(opened: Opened, store: SecretStore, nodes: Mapping[str
         if len(stages) > 1:
             on_notice(tls_stages.describe(stage))
         if plan.disruptive and not plan.blocking and not is_announced:
-            announce(plan.disruptive, accepted, on_notice)
+            announce(plan.disruptive, accepted, on_notice, plan)
             is_announced = True
         if not plan.blocking and (halt := changes.stopping(staged, stage, store)) \
                 and (first := await planned(halt)).waves:

@@ -53,7 +53,7 @@ def plan(opened: Opened, *, via: Via = Via.AUTO, ssh_config: Path | None = None,
             for stage in await tls_stages.stages(entering, store, nodes):
                 staged = changes.completed(blueprint if stage is entering else stage.blueprint(store), stage,
                                            store)
-                found = await plan_with_diffs(staged, nodes, store.mask)
+                found = await plan_with_diffs(staged, nodes, store.mask, stage, changes.former)
                 if stage is not entering and found.exit_code:
                     on_notice(f"{tls_stages.describe(stage)}; apply continues with the later stages")
                     break

@@ -229,3 +229,12 @@ def test_without_a_record_nothing_is_compared(machines) -> None:
         del node.files[applied.FILE]
     machines.change("images:       {}", "images: {brick: /srv/other}")
     assert plan() == 2
+
+
+def test_plan_and_apply_open_with_the_changed_option(machines, capsys) -> None:
+    machines.file.write_text(machines.file.read_text() + "config: {keystone: {token: {provider: jws}}}\n")
+    assert plan() == 2
+    overview = capsys.readouterr().out.partition("wave 1")[0]
+    assert "keystone.conf on ctl1, ctl2, ctl3\n    [token] provider: fernet -> jws\n" in overview
+    assert apply() == 0
+    assert capsys.readouterr().out.startswith(overview)

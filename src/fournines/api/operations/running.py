@@ -108,9 +108,11 @@ def _destroyed(stages: Sequence[Stage]) -> tuple[str, ...]:
 async def _plan(context: Context, stage: Stage, *, is_next: bool) -> Plan | None:
     """Only the first stage that has something to do can be planned from the nodes' present state."""
     if isinstance(stage, Apply) and is_next:
-        blueprint = (stage.opened or context.opened).blueprint(context.store)
+        opened = stage.opened or context.opened
+        blueprint = opened.blueprint(context.store)
+        former = (context.opened.cluster,) if stage.opened else ()
         return await plan_with_diffs(stage.adapt(blueprint) if stage.adapt else blueprint, context.nodes,
-                                     context.store.mask)
+                                     context.store.mask, opened, former)
     if not isinstance(stage, Steps) or not (is_next or isinstance(stage.work, Work)):
         return None
     work = staging.work_of(context, stage)
