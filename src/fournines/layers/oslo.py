@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from ipaddress import IPv4Address
 from typing import TypeAlias
 from urllib.parse import quote
@@ -19,7 +19,8 @@ Section: TypeAlias = Mapping[str, Scalar]
 IDENTITY_PORT = 5000
 SERVICE_PROJECT, DOMAIN = "service", "Default"
 ACTIVE_PASSIVE = "active-passive"
-_TRANSIENT_QUORUM_SINCE = (14, 7)   # the oslo.messaging version that added the option
+# The oslo.messaging versions that added these options.
+_TRANSIENT_QUORUM_SINCE, _HOSTNAME_VERIFICATION_SINCE = (14, 7), (17, 3)
 
 
 def one_address(cluster: Cluster, layer: str) -> IPv4Address | None:
@@ -76,9 +77,21 @@ def messaging(site: Site, account: BrokerAccount) -> Mapping[str, Section]:
             "rabbit_retry_interval": round(timers.seconds("oslo.messaging.retry_interval")),
             "rabbit_retry_backoff": round(timers.seconds("oslo.messaging.retry_backoff")),
             "kombu_reconnect_delay": timers.seconds("oslo.messaging.kombu_reconnect_delay"),
-            **({"ssl": True, "ssl_ca_file": tls.CA} if backends.uses_tls(site.cluster) else {}),
+            **_broker_tls(site, addresses),
         },
     }
+
+
+def _broker_tls(site: Site, addresses: Sequence[IPv4Address]) -> Section:
+    """Without the check of its name, any node's certificate would pass as the broker's (OSSN-0096).
+
+    With several addresses, kombu keeps expecting the name of the first after a failover."""
+    if not backends.uses_tls(site.cluster):
+        return {}
+    section: dict[str, Scalar] = {"ssl": True, "ssl_ca_file": tls.CA}
+    if len(addresses) == 1 and site.release.oslo_messaging >= _HOSTNAME_VERIFICATION_SINCE:
+        section["ssl_enforce_hostname_verification"] = True
+    return section
 
 
 def ovn_tls(cluster: Cluster, identity: tls.Identity, *databases: str) -> Section:
