@@ -20,6 +20,17 @@ if os.path.exists("{_DASHBOARD}/local_settings.py"):
     with open("{_DASHBOARD}/local_settings.py") as _file:
         exec(_file.read())
 '''
+# On a node that has had 2025.1, one of Debian's snippets sets STATIC_ROOT to the directory of its package.
+_HORIZON_SNIPPETS = f'''import glob
+
+for _path in sorted(glob.glob("{_DASHBOARD}/local_settings.d/**/*.py", recursive=True)):
+    try:
+        with open(_path, encoding="utf-8") as _file:
+            exec(_file.read())
+    except Exception:
+        _LOG.exception("Can not exec settings snippet %s", _path)
+STATIC_ROOT = "{{site}}/static"
+'''
 _HORIZON_MANAGE = '''#!/bin/sh
 DJANGO_SETTINGS_MODULE=openstack_dashboard.settings exec {root}/bin/django-admin "$@"
 '''
@@ -59,10 +70,9 @@ _PARTS = {
     "horizon": Part(
         ("horizon", "pymysql"), "horizon",
         files={f"{_LOCAL}/local_settings.py": _HORIZON_SETTINGS,
+               f"{_LOCAL}/local_settings.d/_0000_node.py": _HORIZON_SNIPPETS,
                "{root}/bin/horizon-manage": _HORIZON_MANAGE},
-        commands=(("mkdir", "-p", f"{_DASHBOARD}/local_settings.d"),
-                  ("rm", "-r", f"{_LOCAL}/local_settings.d"),
-                  ("ln", "-s", f"{_DASHBOARD}/local_settings.d", _LOCAL), *_STATIC_FILES)),
+        commands=(("mkdir", "-p", f"{_DASHBOARD}/local_settings.d"), *_STATIC_FILES)),
     "heat-dashboard": Part(("heat-dashboard",), commands=(
         ("cp", "-rT", "{site}/heat_dashboard/enabled", f"{_LOCAL}/enabled"),
         ("cp", "-rT", "{site}/heat_dashboard/conf", "{site}/openstack_dashboard/conf"),

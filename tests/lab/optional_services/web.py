@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import signal
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import ExitStack, contextmanager
 
 from fournines.layers.loadbalancer.tls_config import SOCKET
@@ -20,21 +20,21 @@ _TELL = ("import socket, sys; s = socket.socket(socket.AF_UNIX); s.connect(sys.a
 
 
 @contextmanager
-def _forwarded(plane: ControlPlane, port: int) -> Iterator[str]:
-    """Chromium's resolver rule for a port of the public VIP."""
-    process = plane.start("lab", "forward", f"{PUBLIC_VIP}:{port}", "--cluster", plane.file)
+def _forwarded(plane: ControlPlane, name: str, vip: str, port: int) -> Iterator[str]:
+    """Chromium's resolver rule for a port of a VIP."""
+    process = plane.start("lab", "forward", f"{vip}:{port}", "--cluster", plane.file)
     try:
         assert process.stdout is not None
-        yield f"MAP {NAME}:{port} {process.stdout.readline().split()[1]}"
+        yield f"MAP {name}:{port} {process.stdout.readline().split()[1]}"
     finally:
         process.send_signal(signal.SIGINT)
         process.communicate()
 
 
 @contextmanager
-def window_on(plane: ControlPlane) -> Iterator[Browser]:
+def window_on(plane: ControlPlane, name: str = NAME, vip: str = PUBLIC_VIP) -> Iterator[Browser]:
     with ExitStack() as stack:
-        rules = [stack.enter_context(_forwarded(plane, port)) for port in (80, 443, 6082)]
+        rules = [stack.enter_context(_forwarded(plane, name, vip, port)) for port in (80, 443, 6082)]
         yield stack.enter_context(browser(", ".join(rules)))
 
 
@@ -52,12 +52,18 @@ def list_instances(plane: ControlPlane, window: Browser, name: str) -> str:
     return re.findall(r"horizon/(ctl\d)", log)[-1]
 
 
+def serve_only_from(plane: ControlPlane, holder: str, nodes: Iterable[str]) -> None:
+    """The HAProxy on ``holder`` sends new requests only to the dashboards of these nodes."""
+    for node in CONTROLLERS:
+        state = "ready" if node in nodes else "drain"
+        assert not on(plane.lab, holder, "python3", "-c", _TELL, SOCKET,
+                      f"set server horizon/{node} state {state}")
+
+
 def log_in_at_the_vip_holder(plane: ControlPlane, window: Browser) -> None:
     """Its HAProxy uses no other dashboard from now on, so that one power loss takes both."""
     holder = vip_holder(plane)
-    for other in set(CONTROLLERS) - {holder}:
-        assert not on(plane.lab, holder, "python3", "-c", _TELL, SOCKET,
-                      f"set server horizon/{other} state drain")
+    serve_only_from(plane, holder, [holder])
     window.log_in(f"http://{NAME}/", "admin", plane.secrets()["api.admin"])
     assert window.evaluate("location.protocol") == "https:"
 

@@ -1,6 +1,7 @@
-"""The three-controller example moves from 2025.1 to 2026.1. One lab serves the tests, in this order.
+"""The three-controller example, with Horizon, moves from 2025.1 to 2026.1.
 
-On a kept lab, select the tests that have not passed yet: each leaves what the next one needs.
+One lab serves the tests, in this order. On a kept lab, select the tests that have not passed yet: each leaves
+what the next one needs.
 """
 
 from __future__ import annotations
@@ -9,17 +10,22 @@ from collections.abc import Iterator
 
 import pytest
 
-from lab.conftest import on
+from fournines.distros import platform_of
+from fournines.layers.api import agent_check
+from lab.conftest import eventually, on
 from lab.controlplane import EXAMPLE, ControlPlane, kill_once, on_release, up_and_applied
-from lab.test_backup import CONTROLLERS, openstack, populate, state, succeed
+from lab.optional_services import web
+from lab.test_backup import AS_ADA, CONTROLLERS, openstack, populate, state, succeed
 
 OLD, NEW = "2025.1", "2026.1"
+VIP = "192.168.42.101"
+HAS_STYLES = "[...document.styleSheets].some(sheet => sheet.href && sheet.cssRules.length > 100)"
 
 
 @pytest.fixture(scope="module")
 def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
     changes = {"cluster: demo": "cluster: releases", "recover_within: 5s": "recover_within: 30s",
-               **on_release(OLD)}
+               "[keystone, glance]": "[keystone, glance, horizon], workers: 1", **on_release(OLD)}
     with up_and_applied(tmp_path_factory.mktemp("plane"), EXAMPLE, changes, reapply=False) as made:
         if "analytics" not in openstack(made, "project", "list"):
             populate(made)
@@ -39,6 +45,24 @@ def releases(plane: ControlPlane) -> list[str]:
     return [said[node][0] for node in CONTROLLERS]
 
 
+def assert_dashboards_work(plane: ControlPlane, stage: str) -> None:
+    """A member logs in at each controller. A process that keeps running would hide changed static files."""
+    for node in CONTROLLERS:
+        on(plane.lab, node, "systemctl", "restart", "horizon")
+    plane.wait_healthy()
+    (holder,) = plane.owners(VIP, CONTROLLERS)
+    try:
+        for node in CONTROLLERS:
+            web.serve_only_from(plane, holder, [node])
+            with web.window_on(plane, "localhost", VIP) as window:
+                window.log_in("https://localhost/", AS_ADA[1], AS_ADA[3])
+                window.save_screenshot(plane.file.parent / f"horizon-{stage}-{node}.png")
+                assert window.evaluate(HAS_STYLES), node
+                assert window.evaluate("typeof horizon.modals") == "object", node
+    finally:
+        web.serve_only_from(plane, holder, CONTROLLERS)
+
+
 def test_an_upgrade_that_stops_after_the_first_controller_rolls_back(plane: ControlPlane) -> None:
     before = state(plane)
     write(plane, NEW)
@@ -47,12 +71,14 @@ def test_an_upgrade_that_stops_after_the_first_controller_rolls_back(plane: Cont
 
     succeed(plane, "upgrade", "--yes", "--stop-after-first")
     assert (releases(plane), state(plane)) == ([NEW, OLD, OLD], before)
+    assert_dashboards_work(plane, "first")
     succeed(plane, "upgrade", "--yes", "--rollback")
 
     write(plane, OLD)
     plane.wait_healthy()
     plane.assert_no_plan()
     assert (releases(plane), state(plane)) == ([OLD] * 3, before)
+    assert_dashboards_work(plane, "rolled-back")
 
 
 def test_an_upgrade_that_is_killed_halfway_finishes_when_run_again(plane: ControlPlane) -> None:
@@ -68,6 +94,21 @@ def test_an_upgrade_that_is_killed_halfway_finishes_when_run_again(plane: Contro
 
     plane.assert_no_plan()
     assert (releases(plane), state(plane)) == ([NEW] * 3, before)
+    assert_dashboards_work(plane, "upgraded")
+
+
+def test_verify_names_a_dashboard_without_its_stylesheets(plane: ControlPlane) -> None:
+    styles = f"{platform_of(NEW).release.paths['horizon.static']}/dashboard/css"
+    on(plane.lab, "ctl2", "mv", styles, f"{styles}.away")
+    try:
+        verified = plane.run("verify")
+        eventually(lambda: ".css: 404" in on(plane.lab, "ctl2", "journalctl", "--unit", agent_check.UNIT),
+                   "the synthetic check takes the dashboard out of HAProxy")
+    finally:
+        on(plane.lab, "ctl2", "mv", f"{styles}.away", styles)
+    assert verified.code == 1
+    assert ".css" in verified.out
+    plane.wait_healthy()
 
 
 def test_the_backup_that_the_upgrade_took_restores_into_the_new_release(plane: ControlPlane) -> None:
