@@ -152,7 +152,8 @@ def _consoles(site: Site, spec: ComputeSpec, node: Node) -> Iterator[tuple[str, 
     proxy = f"{cluster.tls.scheme}://{cluster.tenant_vip.host}"
     listening: oslo.Section = {"server_listen": node.management,
                                "server_proxyclient_address": node.management}
-    yield "vnc", {**listening, "novncproxy_base_url": f"{proxy}:{backends.CONSOLE_PORT}/vnc_lite.html",
+    yield "vnc", {**listening,
+                  "novncproxy_base_url": f"{proxy}:{backends.CONSOLE_PORT}{backends.CONSOLE_PAGE}",
                   **({} if "novnc" in spec.consoles else {"enabled": False})}
     if "spice" in spec.consoles:
         # With the agent, Nova gives a guest no USB tablet, and one without spice-vdagent loses its pointer.

@@ -10,6 +10,7 @@ failures (agent-check, section 5.2 of HAProxy's configuration manual).
 * A timeout is not a failure. If all servers are busy, the last one would otherwise get the load of all.
 * Without a token, nothing is checked.
 * A service with a shared store must also reach the store in time. Its health page does not test that.
+* A web page must have its stylesheet.
 * A draining service (``leave.py``) gets weight 0 until it has restarted and responded, because it accepts
   connections while it is still loading.
 * On a drained node every service gets weight 0.
@@ -22,6 +23,7 @@ from __future__ import annotations
 import http.client
 import json
 import os
+import re
 import stat
 import threading
 import time
@@ -32,13 +34,14 @@ from dataclasses import dataclass, field
 from email.message import Message
 from pathlib import Path
 from socketserver import StreamRequestHandler, ThreadingTCPServer
-from urllib.parse import urlsplit
+from urllib.parse import urljoin, urlsplit
 
 TOKEN_LIVES_S = 1500.0     # Keystone's tokens last an hour
 LOGIN_PAUSE_S = 10.0       # each login costs Keystone a password hash
 ANSWER_S = 10.0
 UNAUTHORIZED, FAILED = 401, 500
 DRAINED = "/var/lib/fournines/drained"
+STYLESHEET = re.compile(rb'<link [^>]*href="(/[^/"][^"]*\.css)"')
 
 
 @dataclass(frozen=True)
@@ -98,6 +101,16 @@ def request(method: str, url: str, headers: Mapping[str, str], body: str | None,
         return answer.status, answer.headers, answer.read()
     finally:
         connection.close()
+
+
+def missing_stylesheet(url: str, page: bytes) -> str:
+    """Why the first stylesheet of the page at ``url`` does not load, or an empty string."""
+    link = STYLESHEET.search(page)
+    if link is None:
+        return ""
+    stylesheet = urljoin(url, link[1].decode("ascii", "replace"))
+    status, _, _ = request("HEAD", stylesheet, {}, None, ANSWER_S)
+    return "" if status == http.client.OK else f"{stylesheet}: {status}"
 
 
 def trouble(store: str, unit: str) -> str:
@@ -230,7 +243,8 @@ class ServiceCheck:
         url = self._url.format(user=token.user, project=token.project)
         headers = {**self._settings.headers.get(self._name, {}), "X-Auth-Token": token.text}
         try:
-            status, _, _ = request("GET", url, headers, None, ANSWER_S)
+            status, _, content = request("GET", url, headers, None, ANSWER_S)
+            problem = f"{url}: {status}" if status >= FAILED else missing_stylesheet(url, content)
         except TimeoutError:
             return
         except (OSError, http.client.HTTPException) as error:
@@ -239,10 +253,7 @@ class ServiceCheck:
             self._left = os.path.exists(self._mark)
             if status == UNAUTHORIZED:
                 self._account.refused(token)
-            if status >= FAILED:
-                self._note(f"{url}: {status}")
-            else:
-                self._note(self._store.trouble() if self._store else "")
+            self._note(problem or (self._store.trouble() if self._store else ""))
 
     def _note(self, problem: str) -> None:
         before = self.served

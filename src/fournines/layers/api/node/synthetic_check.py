@@ -17,6 +17,7 @@ from __future__ import annotations
 import http.client
 import json
 import os
+import re
 import ssl
 import tempfile
 import threading
@@ -35,6 +36,9 @@ VARIABLE, KEYSTONE = "FOURNINES_CHECK", "keystone"
 DOMAIN = {"id": "default"}
 STAGGER_S = 0.25
 RETRY_PAUSE_S = 0.5
+# A page's own stylesheets and scripts, which another part of its server delivers.
+ASSETS = (re.compile(rb'<link [^>]*href="(/[^/"][^"]*\.css)"'),
+          re.compile(rb'<script [^>]*src="(/[^/"][^"]*\.js)"'))
 
 
 class Failure(Exception):
@@ -81,6 +85,17 @@ def send(url: str, headers: Mapping[str, str], timeout_s: float,
     if response.status >= http.client.BAD_REQUEST:
         raise Failure(f"{what}: {response.status} {response.reason}", response.status)
     return response.getheader("X-Subject-Token", ""), content
+
+
+def load_assets(origin: str, page: bytes, timeout_s: float) -> None:
+    """GET the first stylesheet and the first script that a page names. An API's response names none."""
+    for pattern in ASSETS:
+        if link := pattern.search(page):
+            path = link[1].decode("ascii", "replace")
+            try:
+                send(origin + path, {}, timeout_s)
+            except Failure as failure:
+                raise Failure(f"{failure}, for the page's {path}", failure.status) from None
 
 
 def log_in(settings: Json, route: str, user: str) -> Token:
@@ -161,8 +176,9 @@ def check(settings: Json, desired: list[tuple[str, str]]) -> dict[tuple[str, str
             return {"ok": None, "reason": "not tried: Keystone issued no token", "seconds": 0.0}
         began = time.monotonic()
         path = asked["path"].format(user=token.user, project=token.project)
-        send(settings["routes"][route]["origins"][service] + path,
-             {**asked["headers"], "X-Auth-Token": token.text}, timeout_s)
+        origin = settings["routes"][route]["origins"][service]
+        _, content = send(origin + path, {**asked["headers"], "X-Auth-Token": token.text}, timeout_s)
+        load_assets(origin, content, timeout_s)
         return {"ok": True, "reason": "", "seconds": round(time.monotonic() - began, 3)}
 
     results = staggered({key: partial(request, *key) for key in desired}, timeout_s)
