@@ -60,6 +60,7 @@ class ApiSettings:
     openid_connect: Annotated[OpenIdConnect | None, _PROVIDER] = None
     s3: Annotated[bool, _S3] = False
     name_servers: Annotated[tuple[str, ...], _NAME_SERVERS] = ()
+    web_download_hosts: Harmless[tuple[str, ...]] = ()
 
 
 def spec_of(cluster: Cluster) -> ApiSettings:

@@ -21,7 +21,8 @@ else:
 
 ONCE_ONLY = ("ceilometer-central",)   # two instances would record every sample twice
 _SERVICE_OF = {"volume_backends": "cinder", "volume_backups": "cinder", "availability_zones": "nova",
-               "s3": "swift", "name_servers": "designate"}
+               "s3": "swift", "name_servers": "designate", "web_download_hosts": "glance"}
+_HOST_PATTERN = r"[a-z0-9]([a-z0-9.-]*[a-z0-9])?"
 _RETIRED = disruptive("its API and daemons stop, and it leaves the catalog. Its data stay",
                       "add it again to get it back", SHRINKS)
 
@@ -45,6 +46,8 @@ class ApiSpec(ApiSettings):
     zones of computes and gateways. ldap_domains: Keystone domains from LDAP directories, by name.
     openid_connect: logins through an identity provider. s3: serve the S3 API on Swift's port.
     name_servers: the host names in the NS records of Designate's zones. The default is the public VIP's fqdn.
+    web_download_hosts: the hosts from which Glance imports images by URL. Without any, the import method
+    web-download is off. Glance does not limit the size of such an image, so list only hosts that you trust.
     """
 
     CHANGES = NEEDED
@@ -92,6 +95,11 @@ class ApiSpec(ApiSettings):
         for name in self.name_servers:
             if not re.fullmatch(FQDN_PATTERN, name):
                 raise Wrong(f"has {shown(name)} under name_servers", "write a name such as ns1.example.org")
+        for host in self.web_download_hosts:
+            if not re.fullmatch(_HOST_PATTERN, host):
+                raise Wrong(f"has {shown(host)} under web_download_hosts",
+                            "write a host name in lower case, such as cloud.debian.org, or an IPv4 address; "
+                            "Glance matches no wildcard, scheme or port")
 
     def unsupported(self, distro: Distro) -> Iterator[Problem]:
         """A problem for each service that is not supported on the platform's release."""

@@ -13,6 +13,7 @@ from fournines.cluster.topology import Node
 from fournines.distros import Patch
 from fournines.layers import oslo
 from fournines.layers.api import settings, units
+from fournines.layers.api.services import work
 from fournines.layers.api.services.service import ApiService, Database, Endpoint
 from fournines.layers.layer import Site
 from fournines.layers.oslo import Section
@@ -53,6 +54,9 @@ def sections(site: Site, node: Node) -> dict[str, Section]:
     """Its configuration."""
     messaging = settings.messaging(site, SERVICE.broker_account)
     limit_gib = settings.spec_of(site.cluster).max_image_gib
+    # web-download fetches any URL from the controller, and ignores image_size_cap.
+    hosts = settings.spec_of(site.cluster).web_download_hosts
+    import_methods = ("glance-direct", "copy-image", *(("web-download",) if hosts else ()))
     return {
         "DEFAULT": {
             "use_stderr": True,     # into the journal
@@ -65,11 +69,13 @@ def sections(site: Site, node: Node) -> dict[str, Section]:
             # An import must continue on the server that staged its data.
             "worker_self_reference_url": SERVICE.peer_url(site, node),
             "enabled_backends": "local:file",
+            "enabled_import_methods": f"[{','.join(import_methods)}]",
             **({"image_size_cap": limit_gib << 30} if limit_gib else {}),
             **messaging.get("DEFAULT", {}),
         },
         **SERVICE.database_sections(site),
         "glance_store": {"default_backend": "local"},
+        **({"import_filtering_opts": {"allowed_hosts": f"[{','.join(hosts)}]"}} if hosts else {}),
         "keystone_authtoken": SERVICE.authtoken(site),
         **{store: {"filesystem_store_datadir": directory, "filesystem_store_chunk_size": _CHUNK_BYTES}
            for store, directory in _STORES.items()},
@@ -91,4 +97,5 @@ SERVICE = ApiService(
                  for phase in ("expand", "migrate")),
     files=files, store=_store, listing="/v2/images?limit=1",
     directories=tuple(NodeDirectory(directory, 0o750, "glance", "glance") for directory in (STAGING, TASKS)),
-    identity_secret=IDENTITY_SECRET, can_return=True)
+    identity_secret=IDENTITY_SECRET, can_return=True,
+    resources=(work.IMAGE,), jobs=("image",))

@@ -22,6 +22,7 @@ from fournines.cluster.topology import Cluster, Node, Stage
 from fournines.distros import PLATFORMS
 from fournines.layers import tls
 from fournines.layers.api import settings
+from fournines.layers.api.services.work import ResourceKind
 from fournines.layers.api.uwsgi import Application
 from fournines.layers.layer import Site
 from fournines.layers.oslo import Section
@@ -231,6 +232,10 @@ class ApiService:
     """The ports of its companions that the load balancer does not serve."""
     is_selected: Callable[[Cluster], bool] = lambda cluster: False
     """For a variant: whether a cluster without its layer gets it too."""
+    resources: tuple[ResourceKind, ...] = ()
+    """Tenants' resources that its daemons work on after a request has been answered."""
+    jobs: tuple[str, ...] = ()
+    """The names of the tenant's jobs with which drills exercise it."""
 
     def __post_init__(self) -> None:
         if self.migrate and not self.databases:
