@@ -63,4 +63,5 @@ SERVICE = ApiService(
                         "model/migration/alembic_migrations/versions"),),
     endpoint=Endpoint("key-manager", "OpenStack Key Manager"),
     identity_secret=oslo.identity_secret("barbican"),
-    secrets=(SecretNeed(MASTER_KEY, SecretKind.FERNET_KEYS),), synthetic_path=_SECRETS, listing=_SECRETS)
+    secrets=(SecretNeed(MASTER_KEY, SecretKind.FERNET_KEYS),), synthetic_path=_SECRETS, listing=_SECRETS,
+    jobs=("secret",))

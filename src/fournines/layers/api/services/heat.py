@@ -14,6 +14,7 @@ from fournines.blueprint.requests import Run
 from fournines.cluster.topology import Node
 from fournines.layers import backends, oslo, tls
 from fournines.layers.api import settings, units, uwsgi
+from fournines.layers.api.services import work
 from fournines.layers.api.services.service import ApiService, Database, Domain, Endpoint, Frontend, Registry
 from fournines.layers.layer import Site
 from fournines.layers.shipped_library import script
@@ -131,4 +132,5 @@ SERVICE = ApiService(
     identity_secret=IDENTITY_SECRET, keeps_user=True, domain=STACK_DOMAIN,
     secrets=(SecretNeed(KEY_SECRET, SecretKind.PASSWORD),), synthetic_path=_STACKS, listing=_STACKS,
     registries=(Registry("api.heat_services", "/v1/{project}/services", "services",
-                         ("binary", "host", "status"), programs=("heat-engine",)),))
+                         ("binary", "host", "status"), programs=("heat-engine",)),),
+    resources=(work.STACK,), jobs=("stack",))

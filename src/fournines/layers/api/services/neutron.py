@@ -91,4 +91,5 @@ SERVICE = ApiService(
     expand=(Run(("neutron-db-manage", *ARGUMENTS, "upgrade", "--expand"), user="neutron", timeout_s=900.0),),
     files=files, wsgi=NEUTRON_WSGI,
     identity_secret=IDENTITY_SECRET, listing="/v2.0/networks?limit=1", can_return=True,
-    config_arguments=ARGUMENTS)
+    config_arguments=ARGUMENTS,
+    jobs=("network",))

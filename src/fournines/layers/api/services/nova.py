@@ -16,6 +16,7 @@ from fournines.blueprint.steps import start_of
 from fournines.cluster.topology import COMPUTE, Cluster, Node
 from fournines.layers import backends, oslo, service_registry
 from fournines.layers.api import settings, units, uwsgi
+from fournines.layers.api.services import work
 from fournines.layers.api.services.service import (
     ApiRecords,
     ApiService,
@@ -143,7 +144,8 @@ SERVICE = ApiService(
     companions=(CONDUCTOR_UNIT, SCHEDULER_UNIT, METADATA_UNIT, CONSOLE_UNIT, SPICE_UNIT),
     adapt=_with_chosen_consoles, records=_zones,
     frontends=(Frontend("nova-metadata", METADATA_UNIT, backends.METADATA_PORT, "/", wsgi=METADATA_WSGI),
-               Frontend("nova-console", CONSOLE_UNIT, backends.CONSOLE_PORT, public=True),
+               Frontend("nova-console", CONSOLE_UNIT, backends.CONSOLE_PORT, backends.CONSOLE_PAGE,
+                        public=True),
                Frontend("nova-spice", SPICE_UNIT, backends.SPICE_PORT, backends.SPICE_PAGE, public=True,
                         client_path="SPICE console page")),
     databases=(
@@ -165,4 +167,5 @@ SERVICE = ApiService(
         # Unlike the list of services, it has only computes that are mapped to a cell.
         Registry(service_registry.HYPERVISORS, "/v2.1/os-hypervisors", "hypervisors",
                  ("", "hypervisor_hostname", "state"), headers=_MICROVERSION)),
-    pins_rpc=(UNIT, CONDUCTOR_UNIT, SCHEDULER_UNIT))
+    pins_rpc=(UNIT, CONDUCTOR_UNIT, SCHEDULER_UNIT),
+    resources=(work.SERVER,), jobs=("server",))

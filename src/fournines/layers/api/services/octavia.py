@@ -12,7 +12,7 @@ from fournines.blueprint.requests import Run
 from fournines.cluster.topology import Node
 from fournines.layers import backends, oslo
 from fournines.layers.api import drain, settings, units, uwsgi
-from fournines.layers.api.services import neutron
+from fournines.layers.api.services import neutron, work
 from fournines.layers.api.services.service import ApiService, Database, Endpoint
 from fournines.layers.layer import Site
 
@@ -85,4 +85,5 @@ SERVICE = ApiService(
     uses_broker=False,
     endpoint=Endpoint("load-balancer", "OpenStack Load Balancing"), identity_secret=IDENTITY_SECRET,
     administrator=True, client_certificate=True, check_path="/", synthetic_path=_LOAD_BALANCERS,
-    listing=_LOAD_BALANCERS)
+    listing=_LOAD_BALANCERS,
+    resources=(work.LOAD_BALANCER,), jobs=("load-balancer",))

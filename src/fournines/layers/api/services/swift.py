@@ -87,4 +87,5 @@ SERVICE = ApiService(
     companions=(EXPIRER_UNIT,), needs_layers=("swift", "cache"), uses_broker=False,
     endpoint=Endpoint("object-store", "OpenStack Object Storage", "/v1/AUTH_%(project_id)s"),
     identity_secret=IDENTITY_SECRET, synthetic_path=_CONTAINERS, listing=_CONTAINERS,
-    has_upgrade_check=False)
+    has_upgrade_check=False,
+    jobs=("object",))

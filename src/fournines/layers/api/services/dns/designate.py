@@ -17,6 +17,7 @@ from fournines.blueprint.steps import restart_of
 from fournines.cluster.topology import Cluster, Node
 from fournines.layers import oslo
 from fournines.layers.api import settings, units, uwsgi
+from fournines.layers.api.services import work
 from fournines.layers.api.services.dns import bind
 from fournines.layers.api.services.service import ApiRecords, ApiService, Database, Endpoint
 from fournines.layers.layer import Site
@@ -116,4 +117,5 @@ SERVICE = ApiService(
                         "storage/sqlalchemy/alembic/versions", section="storage:sqlalchemy"),),
     endpoint=Endpoint("dns", "OpenStack DNS"), identity_secret=oslo.identity_secret("designate"),
     synthetic_path=_ZONES, listing=_ZONES, records=_records, ports=bind.ports, probes=bind.probes,
-    invariants=bind.invariants)
+    invariants=bind.invariants,
+    resources=(work.ZONE,), jobs=("dns-record",))

@@ -16,7 +16,7 @@ from fournines.blueprint.predicate import Fact, OnAny, Test
 from fournines.cluster.topology import Cluster, Node
 from fournines.layers import backends, oslo
 from fournines.layers.api import settings, units, uwsgi
-from fournines.layers.api.services import cinder
+from fournines.layers.api.services import cinder, work
 from fournines.layers.api.services.service import ApiService, Registry
 from fournines.layers.api.services.variants import cinder_backends
 from fournines.layers.layer import Site
@@ -92,6 +92,8 @@ def _companions(cluster: Cluster) -> tuple[str, ...]:
 
 def _with_backends(service: ApiService, cluster: Cluster) -> ApiService:
     spec, companions = settings.spec_of(cluster), _companions(cluster)
+    if not spec.volume_backups:
+        service = replace(service, resources=(work.VOLUME, work.SNAPSHOT), jobs=("volume",))
     if not (spec.volume_backends or spec.volume_backups):
         return service
     clustered = [name for name, each in cinder_backends.of_cluster(cluster).items() if each.is_clustered]
@@ -130,4 +132,5 @@ SERVICE = replace(
     rbd=RbdClient("cinder", (backends.VOLUMES_POOL,), (), "cinder", (backends.IMAGES_POOL,)),
     registries=(_REGISTRY,), adapt=_with_backends, invariants=lambda site: tuple(_invariants(site)),
     is_selected=lambda cluster: bool(settings.spec_of(cluster).volume_backends),
-    records=lambda site: cinder_backends.volume_types(site, cinder.UNIT))
+    records=lambda site: cinder_backends.volume_types(site, cinder.UNIT),
+    resources=(work.VOLUME, work.SNAPSHOT, work.BACKUP), jobs=("volume", "backup"))
