@@ -19,6 +19,7 @@ from drills.made_up import (
     checks_for_traces,
     unit_on,
 )
+from drills.made_up_cloud import Cloud, serving
 from drills.servers import RABBITMQ, Server, mariadb, rabbitmq
 from fournines.blueprint.requests import Run
 from fournines.blueprint.snapshot import Snapshot
@@ -57,6 +58,12 @@ def impatient(monkeypatch: pytest.MonkeyPatch) -> None:
 def made_up_clusters_settle_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("fournines.drills.run.runner.SETTLE_S", 0.0)
     monkeypatch.setattr("fournines.drills.run.targets.ATTEMPTS", 3)
+
+
+@pytest.fixture
+def cloud() -> Iterator[Cloud]:
+    with serving() as made_up:
+        yield made_up
 
 
 @pytest.fixture

@@ -12,10 +12,11 @@ from typing import TYPE_CHECKING
 
 from fournines.api.connection import Via, is_cloud_lab, is_lab, leave, transports_of
 from fournines.api.context import Notify, Opened, ignore, open_cluster
-from fournines.errors import Refused
+from fournines.errors import DrillError, Refused
 
 if TYPE_CHECKING:
     from fournines.drills.model.drill import Capability
+    from fournines.drills.model.jobs import JobOptions
     from fournines.drills.model.settings import KeystoneSettings
     from fournines.drills.model.tenant import TenantOptions
     from fournines.drills.observe.environment import Environment
@@ -69,7 +70,8 @@ def check_firewall(opened: Opened, via: Via, on_notice: Notify) -> None:
 async def environment_of(opened: Opened, via: Via, ssh_config: Path | None,
                          tenant: TenantOptions | None = None,
                          on_notice: Notify = ignore, *,
-                         planned_work: bool = False) -> AsyncIterator[Environment]:
+                         planned_work: bool = False,
+                         jobs: JobOptions | None = None) -> AsyncIterator[Environment]:
     """Nodes are connected on first use and disconnected at the end.
 
     A lab allows every fault that it supports, and real hosts those in the cluster file. With
@@ -79,6 +81,7 @@ async def environment_of(opened: Opened, via: Via, ssh_config: Path | None,
     from fournines.blueprint.constraints import precedences
     from fournines.cluster.timers.waits import give_up_s
     from fournines.drills.clients.endpoints import clients_of
+    from fournines.drills.model.jobs import JobKind
     from fournines.drills.model.tenant import TenantOptions, TenantPath
     from fournines.drills.observe.environment import (
         Environment,
@@ -91,6 +94,7 @@ async def environment_of(opened: Opened, via: Via, ssh_config: Path | None,
     from fournines.drills.observe.liveness import working
     from fournines.drills.observe.quorum_groups import majorities_of
     from fournines.drills.observe.roles import finding
+    from fournines.drills.run.jobs import job_settings, jobs_of
     from fournines.drills.run.tenant import chosen_paths, preparing, rpc_settings
     from fournines.lab.lab import Lab
     from fournines.nodes.pipe import PipeNode
@@ -102,8 +106,10 @@ async def environment_of(opened: Opened, via: Via, ssh_config: Path | None,
     cloud_lab = is_cloud_lab(opened, via)
     options = tenant or TenantOptions()
     paths = chosen_paths(options, opened.cluster, in_lab=lab is not None, progress=on_notice)
+    chosen_jobs = job_settings(jobs, jobs_of(opened.cluster), options.flavor) if jobs else None
+    small_flavor = lab is not None and chosen_jobs is not None and JobKind.SERVER in chosen_jobs.kinds
     prepare = preparing(paths, options, prefix, _accounts(opened, secrets), opened.state,
-                        partial(_guest_image, on_notice)) if paths else None
+                        partial(_guest_image, on_notice), small_flavor) if paths or small_flavor else None
     transports = transports_of(opened, via, ssh_config)
     nodes = {node: PipeNode(transport) for node, transport in transports.items()}
     resources = resources_of(opened.cluster, opened.timers)
@@ -122,7 +128,7 @@ async def environment_of(opened: Opened, via: Via, ssh_config: Path | None,
             majorities=majorities_of(opened.cluster, blueprint), configuration=configuration_of(blueprint),
             made_of={name: driver.value for name, driver in lab.drivers.items()} if lab else {},
             mounts=mounts_of(resources), orders=precedences(resources), recheck=recheck_of(blueprint, nodes),
-            resume=partial(return_to_service, opened, nodes),
+            resume=partial(return_to_service, opened, nodes), jobs=chosen_jobs,
             reopen=lambda: environment_of(open_cluster(opened.file), via, ssh_config, tenant,
                                           planned_work=planned_work))
     finally:
@@ -132,14 +138,21 @@ async def environment_of(opened: Opened, via: Via, ssh_config: Path | None,
 async def remove_tenant(opened: Opened, via: Via, on_notice: Notify) -> None:
     """Delete the OpenStack resources that drills have created."""
     from fournines.drills.clients.endpoints import is_cloud
-    from fournines.drills.clients.fixture_process import run_fixture
+    from fournines.drills.clients.fixture_process import run_fixture, run_removal
+    from fournines.drills.model.jobs import TAG_PREFIX
     from fournines.drills.model.tenant import FixtureRequest
     from fournines.lab.lab import Lab
 
+    if "api" not in opened.cluster.layers:
+        return
+    prefix = Lab(opened.cluster).inside() if is_lab(opened, via) else ()
+    tenant, admin = _accounts(opened, opened.secrets(opened.store()))
+    left = await run_removal(prefix, tenant, TAG_PREFIX, on_notice)
     if is_cloud(opened.cluster):
-        prefix = Lab(opened.cluster).inside() if is_lab(opened, via) else ()
-        await run_fixture(prefix, *_accounts(opened, opened.secrets(opened.store())),
-                          FixtureRequest(remove=True), on_notice)
+        await run_fixture(prefix, tenant, admin, FixtureRequest(remove=True), on_notice)
+    if left:
+        raise DrillError(f"not everything could be deleted: {left[0]}",
+                         hint="see 'fournines status' for what is stuck, then try again")
 
 
 def _accounts(opened: Opened, secrets: Mapping[str, str]) -> tuple[KeystoneSettings, KeystoneSettings]:
@@ -150,7 +163,7 @@ def _accounts(opened: Opened, secrets: Mapping[str, str]) -> tuple[KeystoneSetti
     from fournines.layers.layer import Site
 
     drills = clients_of(opened.cluster, opened.timers, secrets)("fixture").keystone
-    assert drills is not None   # the compute layer needs Keystone
+    assert drills is not None   # the api layer has Keystone
     own = own_login(Site(opened.cluster, opened.timers, secrets))
     return drills, replace(drills, user=own.user, password=own.password, project=ADMIN_PROJECT,
                            fallback_user=ADMIN, fallback_password=secrets[ADMIN_SECRET])

@@ -25,6 +25,7 @@ from fournines.errors import FourninesError, Refused
 
 if TYPE_CHECKING:
     from fournines.drills.analysis.result import Result
+    from fournines.drills.model.jobs import JobOptions
     from fournines.drills.model.tenant import TenantOptions
     from fournines.drills.run.series import Planned, Series
     from fournines.report.drill.series_view import SeriesView
@@ -51,30 +52,32 @@ class Selection:
 def run_drill(opened: Opened, name: str, *, on: str = "", seed: int | None = None,
               watch_s: float | None = None, expect: Sequence[str] = (), runs: str | Path = RUNS,
               confirm: Confirm | bool = False, via: Via = Via.AUTO, ssh_config: Path | None = None,
-              on_notice: Notify = ignore, during: str = "", tenant: TenantOptions | None = None) -> Result:
+              on_notice: Notify = ignore, during: str = "", tenant: TenantOptions | None = None,
+              jobs: JobOptions | None = None) -> Result:
     """Inject one drill's fault while clients work, undo it, and evaluate what the clients saw.
 
     ``on``, ``seed``, ``watch_s``, ``expect`` and ``during`` are the options of ``fournines drill run``.
-    ``tenant`` has its options for clouds with compute nodes. The run and its ``report.html`` go into a new
-    folder below ``runs``. Real hosts need ``confirm=True``, and the cluster file must allow the fault.
-    ``on_notice`` gets progress messages.
+    ``tenant`` has its options for clouds with compute nodes, and ``jobs`` runs a tenant's jobs too. The run
+    and its ``report.html`` go into a new folder below ``runs``. Real hosts need ``confirm=True``, and the
+    cluster file must allow the fault. ``on_notice`` gets progress messages.
 
     ``result.verdict.truth`` is True if the recovery target was met, False if not, and None if unknown.
     ``result.results`` has the separate verdicts on the fault and on the return.
     """
     (planned,) = select_drill(name, on=on, seed=seed, watch_s=watch_s, expect=expect, during=during).planned
     (planned,) = _prepare([planned], opened, via, confirm, on_notice)
-    result = signals.run(_run(planned, opened, Path(runs), via, ssh_config, on_notice, tenant), _HEALED)
+    result = signals.run(_run(planned, opened, Path(runs), via, ssh_config, on_notice, tenant, jobs), _HEALED)
     try_report(result.folder, on_notice)
     return result
 
 
 def run_series(opened: Opened, selection: Selection, *, runs: str | Path = RUNS,
                confirm: Confirm | bool = False, via: Via = Via.AUTO, ssh_config: Path | None = None,
-               on_notice: Notify = ignore, tenant: TenantOptions | None = None) -> tuple[Series, SeriesView]:
+               on_notice: Notify = ignore, tenant: TenantOptions | None = None,
+               jobs: JobOptions | None = None) -> tuple[Series, SeriesView]:
     """Run several drills and write their reports. Returns the series and its summary."""
     selection = replace(selection, planned=_prepare(selection.planned, opened, via, confirm, on_notice))
-    series = signals.run(_run_series(selection, opened, Path(runs), via, ssh_config, on_notice, tenant),
+    series = signals.run(_run_series(selection, opened, Path(runs), via, ssh_config, on_notice, tenant, jobs),
                          _HEALED)
     return series, leave_series_report(series)
 
@@ -182,12 +185,12 @@ def _prepare(planned: Sequence[Planned], opened: Opened, via: Via, confirm: Conf
 
 
 async def _run(planned: Planned, opened: Opened, runs: Path, via: Via, ssh_config: Path | None,
-               on_notice: Notify, tenant: TenantOptions | None) -> Result:
+               on_notice: Notify, tenant: TenantOptions | None, jobs: JobOptions | None) -> Result:
     from fournines.drills.run import preflight, runner
     from fournines.engine.lock import only_one
 
     async with environment_of(opened, via, ssh_config, tenant, on_notice,
-                              planned_work=not planned.drill.injects) as env:
+                              planned_work=not planned.drill.injects, jobs=jobs) as env:
         with only_one(opened.state, f"drill {planned.name}"):
             await preflight.heal_left_behind(env, runs, on_notice)
             run = partial(runner.run, planned.drill, env, runs, on_notice, named=planned.named,
@@ -198,11 +201,11 @@ async def _run(planned: Planned, opened: Opened, runs: Path, via: Via, ssh_confi
 
 
 async def _run_series(selection: Selection, opened: Opened, runs: Path, via: Via, ssh_config: Path | None,
-                      on_notice: Notify, tenant: TenantOptions | None) -> Series:
+                      on_notice: Notify, tenant: TenantOptions | None, jobs: JobOptions | None) -> Series:
     from fournines.drills.run import preflight, series_runner
     from fournines.engine.lock import only_one
 
-    async with environment_of(opened, via, ssh_config, tenant, on_notice) as env:
+    async with environment_of(opened, via, ssh_config, tenant, on_notice, jobs=jobs) as env:
         with only_one(opened.state, selection.title):
             await preflight.heal_left_behind(env, runs, on_notice)
             return await series_runner.run_series(selection.title, selection.planned, env, runs, on_notice,

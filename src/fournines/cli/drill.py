@@ -17,7 +17,9 @@ from fournines.api import drilling
 from fournines.api.connection import Via
 from fournines.api.context import Opened, open_cluster
 from fournines.api.drilling import RUNS
+from fournines.cli.drill_jobs import JobClients, JobOption, JobPause, Jobs, Settle, job_options
 from fournines.cli.options import Json, MaybeFile, SshConfig, ViaOption, duration
+from fournines.drills.model.jobs import JobOptions
 from fournines.drills.model.tenant import TenantOptions, TenantPath
 from fournines.errors import FourninesError, Interrupted, Refused
 
@@ -116,7 +118,9 @@ def run(name: Annotated[str, typer.Argument(metavar="NAME", help="A drill from `
             help="Run this shell command here once the fault is injected. The fault stays until it ends, "
                  "for at most 30 minutes, and it must succeed. See also the drill no-fault.")] = "",
         server: _Server = "", ssh_key: _SshKey = None, ssh_user: _SshUser = "", volume_device: _Device = "",
-        image: _Image = "", flavor: _Flavor = "", skip: _Skip = None) -> int:
+        image: _Image = "", flavor: _Flavor = "", skip: _Skip = None,
+        jobs: Jobs = False, job: JobOption = None, settle: Settle = "",
+        job_pause: JobPause = "", job_clients: JobClients = None) -> int:
     """Inject a fault while clients work, undo it, and report whether the recovery target was met.
 
     The run's folder gets a `report.html`. The fault is also undone after Ctrl-C. If the drill is killed, the
@@ -141,20 +145,21 @@ def run(name: Annotated[str, typer.Argument(metavar="NAME", help="A drill from `
     undoes the fault and summarizes the completed runs.
 
     Examples: `fournines drill run power-off-vip-holder` · `fournines drill run kill-broker --times 20` ·
-    `fournines drill run kill-keystone --on all` ·
+    `fournines drill run kill-keystone --on all` · `fournines drill run power-off-vip-holder --jobs` ·
     `fournines drill run no-fault --during 'fournines apply cluster.yaml'` ·
     `fournines drill run power-off-active-gateway --server web --ssh-key web.key`
     """
-    watch_s = _watch_s(watch)
+    watch_s, chosen_jobs = _watch_s(watch), job_options(jobs, job, settle, job_pause, job_clients)
     selection = drilling.select_drill(name, times=times, on=on, seed=seed, watch_s=watch_s,
                                       expect=expect or (), during=during)
     opened = open_cluster(file)
     tenant = TenantOptions(server, ssh_key, ssh_user, volume_device, image, flavor, frozenset(skip or ()))
     if times > 1:
-        return _series(selection, opened, runs, yes, via, ssh_config, tenant, as_json)
+        return _series(selection, opened, runs, yes, via, ssh_config, tenant, chosen_jobs, as_json)
     result = drilling.run_drill(opened, name, on=on, seed=seed, watch_s=watch_s, expect=expect or (),
                                 runs=runs, confirm=yes or partial(_confirm, opened), via=via,
-                                ssh_config=ssh_config, on_notice=tell, during=during, tenant=tenant)
+                                ssh_config=ssh_config, on_notice=tell, during=during, tenant=tenant,
+                                jobs=chosen_jobs)
     if as_json:
         print(json.dumps(result.as_data(), indent=1))
     else:
@@ -172,7 +177,8 @@ def suite(name: Annotated[str, typer.Argument(
           yes: YesOption = False, as_json: Json = False, via: ViaOption = Via.AUTO,
           ssh_config: SshConfig = None, server: _Server = "", ssh_key: _SshKey = None,
           ssh_user: _SshUser = "", volume_device: _Device = "", image: _Image = "", flavor: _Flavor = "",
-          skip: _Skip = None) -> int:
+          skip: _Skip = None, jobs: Jobs = False, job: JobOption = None, settle: Settle = "",
+          job_pause: JobPause = "", job_clients: JobClients = None) -> int:
     """Run a set of drills in turn, and write one summary as HTML and JUnit XML.
 
     The suite stops if the cluster does not become healthy between two drills. A drill that cannot run here
@@ -189,7 +195,8 @@ def suite(name: Annotated[str, typer.Argument(
     opened = open_cluster(file)
     selection = drilling.select_suite(opened, name, seed=seed, watch_s=_watch_s(watch), on_notice=tell)
     tenant = TenantOptions(server, ssh_key, ssh_user, volume_device, image, flavor, frozenset(skip or ()))
-    return _series(selection, opened, runs, yes, via, ssh_config, tenant, as_json)
+    return _series(selection, opened, runs, yes, via, ssh_config, tenant,
+                   job_options(jobs, job, settle, job_pause, job_clients), as_json)
 
 
 @app.command("random")
@@ -199,7 +206,9 @@ def at_random(count: Annotated[int, typer.Argument(metavar="N", min=1, max=MOST_
               watch: WatchOption = "", yes: YesOption = False, as_json: Json = False,
               via: ViaOption = Via.AUTO, ssh_config: SshConfig = None, server: _Server = "",
               ssh_key: _SshKey = None, ssh_user: _SshUser = "", volume_device: _Device = "",
-              image: _Image = "", flavor: _Flavor = "", skip: _Skip = None) -> int:
+              image: _Image = "", flavor: _Flavor = "", skip: _Skip = None,
+              jobs: Jobs = False, job: JobOption = None, settle: Settle = "",
+              job_pause: JobPause = "", job_clients: JobClients = None) -> int:
     """Run drills drawn at random from all that can run here. The same seed draws the same drills.
 
     Example: `fournines drill random 100 --seed 7`
@@ -208,14 +217,16 @@ def at_random(count: Annotated[int, typer.Argument(metavar="N", min=1, max=MOST_
     selection = drilling.select_random(opened, count, seed=seed, watch_s=_watch_s(watch), via=via,
                                        on_notice=tell)
     tenant = TenantOptions(server, ssh_key, ssh_user, volume_device, image, flavor, frozenset(skip or ()))
-    return _series(selection, opened, runs, yes, via, ssh_config, tenant, as_json)
+    return _series(selection, opened, runs, yes, via, ssh_config, tenant,
+                   job_options(jobs, job, settle, job_pause, job_clients), as_json)
 
 
 @app.command()
 def cleanup(file: MaybeFile = None, via: ViaOption = Via.AUTO) -> int:
     """Delete the instance, volume, network, image and flavor that drills have created in a cloud.
 
-    They are named `fournines-drills`. The next drill creates them again.
+    They are named `fournines-drills`. The next drill creates them again. What the jobs of a killed drill have
+    left, named `fournines-drill-*`, is deleted too.
 
     Example: `fournines drill cleanup`
     """
@@ -238,9 +249,10 @@ def _confirm(opened: Opened, names: Sequence[str]) -> bool:
 
 
 def _series(selection: drilling.Selection, opened: Opened, runs: Path, yes: bool, via: Via,
-            ssh_config: Path | None, tenant: TenantOptions, as_json: bool) -> int:
+            ssh_config: Path | None, tenant: TenantOptions, jobs: JobOptions | None, as_json: bool) -> int:
     series, view = drilling.run_series(opened, selection, runs=runs, confirm=yes or partial(_confirm, opened),
-                                       via=via, ssh_config=ssh_config, on_notice=tell, tenant=tenant)
+                                       via=via, ssh_config=ssh_config, on_notice=tell, tenant=tenant,
+                                       jobs=jobs)
     if as_json:
         print(json.dumps(view.as_data(), indent=1))
     else:

@@ -49,6 +49,10 @@ class Observed:
     during_status: int | None = None
     """The exit status of the ``--during`` command, if there was one."""
     sightings: tuple[Sighting, ...] = ()
+    left: tuple[str, ...] | None = None
+    """The run's OpenStack resources that could not be deleted. None if that was not tried."""
+    left_out: Mapping[str, str] = field(default_factory=dict)
+    """The client paths and jobs that the run left out, with the reason."""
 
     def as_data(self) -> dict[str, object]:
         """Plain data. Equal digests become equal numbers."""
@@ -63,6 +67,7 @@ class Observed:
             "redundancy": None if self.redundancy is None else self.redundancy.as_data(),
             "rows": _grouped(self.rows, list), "bank": _grouped(self.bank, asdict),
             "before": _grouped(before, asdict), "after": _grouped(changed, asdict),
+            "left": self.left, "left_out": self.left_out,
             "steps": [step.as_data() for step in self.steps],
             **({"sightings": list(map(asdict, self.sightings))} if self.sightings else {}),
             **{key: list(map(asdict, self.cpu_load)) for key in ("cpu_load", "processors")},
@@ -83,6 +88,9 @@ def observed_from_data(data: Data) -> Observed:
         cpu_load=tuple(map(_reading, objects(data, "processors"))) if "processors" in data else (),
         actions=_actions(object_(data, "actions")) if "actions" in data else {},
         sightings=tuple(map(_sighting, objects(data, "sightings"))) if "sightings" in data else (),
+        left=None if data.get("left") is None else tuple(_texts(data, "left")),
+        left_out={what: str(why) for what, why in object_(data, "left_out").items()}
+        if "left_out" in data else {},
         during_status=None if data.get("during_status") is None else int(number(data, "during_status")))
 
 

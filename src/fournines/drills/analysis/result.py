@@ -8,6 +8,7 @@ from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 
 from fournines.drills.checkers.gaps import Gap, PathMeasure
+from fournines.drills.checkers.jobs import JobRow
 from fournines.drills.model.json_fields import Data, items, number, object_, objects
 from fournines.drills.model.redundancy import Redundancy, redundancy_from_data
 from fournines.drills.model.verdict import Verdict, merge, truth_of, word
@@ -96,6 +97,8 @@ class Result:
     """The steps of Pacemaker's failover, if any."""
     happened: str = ""
     """The fault in words, such as ``ctl2 lost power``. Empty for old runs."""
+    jobs: tuple[JobRow, ...] = ()
+    """A row for each kind of job that ran."""
 
     @property
     def results(self) -> dict[str, Verdict]:
@@ -110,7 +113,8 @@ class Result:
                 "findings": [finding.as_data() for finding in self.findings],
                 "steps": [step.as_data() for step in self.steps],
                 "redundancy": None if self.redundancy is None else self.redundancy.as_data(),
-                "happened": self.happened, **results_as_data(self.results)}
+                "happened": self.happened, "jobs": [asdict(row) for row in self.jobs],
+                **results_as_data(self.results)}
 
 
 def results_of(verdicts: Sequence[Verdict]) -> dict[str, Verdict]:
@@ -147,7 +151,15 @@ def result_from_data(data: Data, folder: Path) -> Result:
         _findings(data),
         redundancy_from_data(object_(data, "redundancy")) if data.get("redundancy") else None,
         tuple(map(step_from_data, objects(data, "steps"))) if "steps" in data else (),
-        str(data.get("happened", "")))
+        str(data.get("happened", "")),
+        tuple(map(_job_row_from_data, objects(data, "jobs"))) if "jobs" in data else ())
+
+
+def _job_row_from_data(data: Data) -> JobRow:
+    jobs, interrupted, succeeded, failed, stuck = (
+        int(number(data, key)) for key in ("jobs", "interrupted", "succeeded", "failed", "stuck"))
+    return JobRow(str(data["kind"]), jobs, interrupted, succeeded, failed, stuck,
+                  _seconds(data, "settled_after_s"), _seconds(data, "median_s"))
 
 
 def _reworded(verdict: Verdict) -> Verdict:

@@ -53,6 +53,8 @@ class Spec:
     """The quorum groups that were sampled."""
     orders: tuple[Precedence, ...] = ()
     """Pacemaker's ordering constraints."""
+    settle_s: float | None = None
+    """How long an interrupted job may take. None if no jobs ran."""
 
     @property
     def address(self) -> str:
@@ -83,7 +85,8 @@ def spec_from_data(data: Data) -> Spec:
         views_apart_s=None if data.get("views_apart_s") is None else number(data, "views_apart_s"),
         majorities=tuple(map(str, items(data, "majorities"))) if "majorities" in data else (),
         orders=tuple(Precedence(*(str(item[key]) for key in ("first", "verb", "then")))
-                     for item in objects(data, "orders")) if "orders" in data else ())
+                     for item in objects(data, "orders")) if "orders" in data else (),
+        settle_s=number(object_(data, "jobs"), "settle_s") if data.get("jobs") else None)
 
 
 def drill_from_data(data: Data) -> Drill:

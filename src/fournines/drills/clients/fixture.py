@@ -39,6 +39,8 @@ class Fixture:
         if desired.template or desired.instance:
             found = replace(found, image_id=await self._image(desired), flavor_id=await self._flavor(desired),
                             network_id=await self._network())
+        elif desired.small_flavor:
+            found = replace(found, flavor_id=await self._flavor(desired))
         if desired.instance:
             external = await self._router(found.network_id)
             server = await self._server(found, desired.public_key)

@@ -1,7 +1,7 @@
-"""Runs ``fixture.py`` in a process of its own, because a lab's APIs are reachable only from its namespace.
+"""Creates and deletes the drills' resources in a process of its own, which can enter a lab's namespace.
 
 The process reads one line of JSON with the credentials and the request. It prints {"progress"} lines, then
-{"settings"} or {"error"}.
+{"result"} or {"error"}.
 """
 
 from __future__ import annotations
@@ -11,39 +11,61 @@ import contextlib
 import json
 import sys
 from asyncio.subprocess import PIPE
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict
+from typing import Any
 
 from fournines.drills.model.settings import KeystoneSettings
 from fournines.drills.model.tenant import FixtureRequest, TenantSettings
 from fournines.errors import DrillError
 
+REMOVAL_S = 120.0   # for work in progress to end, so that its resources can be deleted
+MOST_TOLD = 5
+
 
 async def run_fixture(prefix: Sequence[str], tenant: KeystoneSettings, admin: KeystoneSettings,
                       request: FixtureRequest, progress: Callable[[str], None]) -> TenantSettings:
-    """Start the process behind the command ``prefix`` and return its result. Raises ``DrillError``."""
+    """Run ``fixture.py`` behind the command ``prefix`` and return its result. Raises ``DrillError``."""
+    asked = {"tenant": asdict(tenant), "admin": asdict(admin), "request": asdict(request)}
+    answer = await _ask(prefix, asked, progress)
+    if "error" in answer:
+        raise DrillError(f"cannot {'delete' if request.remove else 'prepare'} the drills' resources: "
+                         f"{answer['error']}", hint="check the cloud with 'fournines verify', then try again")
+    return TenantSettings(**answer["result"])
+
+
+async def run_removal(prefix: Sequence[str], tenant: KeystoneSettings, tag: str,
+                      progress: Callable[[str], None]) -> tuple[str, ...]:
+    """Delete the project's resources whose names have the tag. Returns a sentence on each that is left."""
+    progress(f"deleting what is named {tag}-*")
+    answer = await _ask(prefix, {"tenant": asdict(tenant), "tag": tag}, progress)
+    left = tuple(answer["result"]) if "result" in answer else (answer["error"],)
+    if left:
+        more = f"; and {len(left) - MOST_TOLD} more" if len(left) > MOST_TOLD else ""
+        progress(f"not deleted, so run 'fournines drill cleanup' later: {'; '.join(left[:MOST_TOLD])}{more}")
+    return left
+
+
+async def _ask(prefix: Sequence[str], asked: Mapping[str, object],
+               progress: Callable[[str], None]) -> Mapping[str, Any]:
+    """The process's last event."""
     process = await asyncio.create_subprocess_exec(*prefix, sys.executable, "-m", __name__, stdin=PIPE,
-                                                   stdout=PIPE, start_new_session=True)
+                                                   stdout=PIPE, start_new_session=True, limit=1 << 24)
     assert process.stdin is not None
     assert process.stdout is not None
-    error = "its process ended without a result"
     try:
-        asked = {"tenant": asdict(tenant), "admin": asdict(admin), "request": asdict(request)}
         process.stdin.write(json.dumps(asked).encode() + b"\n")
         process.stdin.close()
         async for line in process.stdout:
-            event = json.loads(line)
-            if "settings" in event:
-                return TenantSettings(**event["settings"])
-            if "progress" in event:
-                progress(event["progress"])
-            error = event.get("error", error)
+            event: dict[str, Any] = json.loads(line)
+            if "progress" not in event:
+                return event
+            progress(event["progress"])
     finally:
         with contextlib.suppress(ProcessLookupError):
             process.kill()
         await process.wait()
-    raise DrillError(f"cannot {'delete' if request.remove else 'prepare'} the drills' resources: {error}",
-                     hint="check the cloud with 'fournines verify', then try again")
+    return {"error": "its process ended without a result"}
 
 
 def _emit(**event: object) -> None:
@@ -54,23 +76,28 @@ async def _main(line: str) -> None:
     import httpx  # slow to import, and the runner does not need it
 
     from fournines.drills.clients.fixture import Fixture
+    from fournines.drills.clients.jobs.removal import remove_tagged
     from fournines.drills.clients.openstack import ApiError, Session, describe
 
     asked = json.loads(line)
-    tenant, admin = (Session(KeystoneSettings(**asked[name])) for name in ("tenant", "admin"))
-    fixture = Fixture(tenant, admin, lambda message: _emit(progress=message))
-    request, found = FixtureRequest(**asked["request"]), TenantSettings()
-    try:
-        if request.remove:
-            await fixture.remove()
-        else:
-            found = await fixture.prepare(request)
-        _emit(settings=asdict(found))
-    except (ApiError, httpx.HTTPError) as problem:
-        _emit(error=describe(problem))
-    finally:
-        await tenant.close()
-        await admin.close()
+    tenant = Session(KeystoneSettings(**asked["tenant"]))
+    async with contextlib.AsyncExitStack() as stack:
+        stack.push_async_callback(tenant.close)
+        if "tag" in asked:
+            _emit(result=await remove_tagged(tenant, asked["tag"], within_s=REMOVAL_S))
+            return
+        admin = Session(KeystoneSettings(**asked["admin"]))
+        stack.push_async_callback(admin.close)
+        fixture = Fixture(tenant, admin, lambda message: _emit(progress=message))
+        request, settings = FixtureRequest(**asked["request"]), TenantSettings()
+        try:
+            if request.remove:
+                await fixture.remove()
+            else:
+                settings = await fixture.prepare(request)
+            _emit(result=asdict(settings))
+        except (ApiError, httpx.HTTPError) as problem:
+            _emit(error=describe(problem))
 
 
 if __name__ == "__main__":

@@ -7,6 +7,7 @@
     {"event": "image", "path", "value", "copies", "state"}  an uploaded image at the end of the run
     {"event": "object", "path", "value", "state"}           the same for an object in Swift
     {"event": "pooled", "path", "works", "broken", "silent"}    its idle connections at the end
+    {"event": "job", ...}                                   the fields of a ``Job``, whenever they change
 
 Each line is one write, so a killed writer leaves at most one incomplete line. An ``invoke`` without an end is
 an operation with an unknown outcome.
@@ -21,6 +22,7 @@ from pathlib import Path
 from types import TracebackType
 from typing import TypeAlias
 
+from fournines.drills.model.jobs import Job
 from fournines.drills.model.operation import History, ImageState, Operation, Outcome, Pooled, StoredImage
 
 Event: TypeAlias = Mapping[str, object]
@@ -37,6 +39,14 @@ def completed(operation: Operation) -> Event:
     return {**invoked(operation), "event": operation.outcome.value, "t_sent": operation.sent_s,
             "t_done": operation.done_s, "error": operation.error,
             **({"result": operation.result} if operation.result else {})}
+
+
+def job_of(event: Event) -> Job:
+    """The record in a ``job`` event."""
+    return Job(str(event["kind"]), int(_number(event["number"])), _number(event["began_s"]),
+               str(event["step"]), _number(event["step_began_s"]), str(event["seen"]),
+               _maybe(event["ended_s"]), str(event["error"]), _maybe(event["failed_s"]),
+               str(event["slowest"]), _number(event["slowest_s"]), str(event["contents"]))
 
 
 class HistoryWriter:
@@ -89,6 +99,7 @@ def from_events(events: Iterable[Event]) -> History:
     pooled: dict[str, Pooled] = {}
     images: dict[str, StoredImage] = {}
     objects: dict[str, StoredImage] = {}
+    jobs: dict[str, Job] = {}
     for event in events:
         match event.get("event"):
             case "invoke" | "ok" | "fail" | "unknown":
@@ -106,11 +117,14 @@ def from_events(events: Iterable[Event]) -> History:
             case "pooled":
                 counts = (int(_number(event[name])) for name in ("works", "broken", "silent"))
                 pooled[str(event["path"])] = Pooled(*counts)
+            case "job":
+                job = job_of(event)
+                jobs[job.name] = job
             case _:
                 continue   # status events of the client process
     in_order = sorted(operations.values(), key=lambda item: (item.intended_s, item.path))
     return History(tuple(in_order), {path: tuple(values) for path, values in received.items()}, drained,
-                   pooled, images, objects)
+                   pooled, images, objects, tuple(jobs.values()))
 
 
 def _operation(event: Event) -> Operation:

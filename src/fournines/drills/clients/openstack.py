@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import socket
 import time
 from collections.abc import AsyncIterable, Mapping
 from typing import Any, TypeAlias
@@ -19,9 +20,12 @@ Resource: TypeAlias = dict[str, Any]
 POLL_S = 3.0
 TIMEOUT = httpx.Timeout(120.0, connect=5.0)
 READ_ATTEMPTS = 5
-_TYPES = {"compute": ("compute",), "network": ("network",), "image": ("image",),
-          "volume": ("block-storage", "volumev3")}
-_VERSIONS = {"network": "/v2.0", "image": "/v2"}   # the other endpoints contain their version
+_TYPES = {"volume": ("block-storage", "volumev3")}   # the other services are named by their type
+_VERSIONS = {"network": "/v2.0", "image": "/v2", "load-balancer": "/v2", "dns": "/v2", "key-manager": "/v1"}
+"""The other endpoints contain their version."""
+_KEEPALIVE = ((socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1), (socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, 10),
+              (socket.IPPROTO_TCP, socket.TCP_KEEPINTVL, 5))
+"""So that a request to a lost controller ends soon after its address has moved."""
 _NOVA_VERSION = {"OpenStack-API-Version": "compute 2.60"}
 
 
@@ -34,25 +38,42 @@ class ApiError(Exception):
 
 
 class Session:
-    """Requests as one user in one project, to the catalog's internal endpoints."""
+    """Requests as one user in one project, to the catalog's internal endpoints.
 
-    def __init__(self, keystone: KeystoneSettings) -> None:
-        self._keystone = keystone
-        self.web = httpx.AsyncClient(timeout=TIMEOUT, trust_env=False, verify=trust.context(keystone.ca))
-        self._token = ""
+    For ``connect_again_s``, a request is repeated if no connection could be made, so that nothing was sent.
+    """
+
+    def __init__(self, keystone: KeystoneSettings, connect_again_s: float = 0.0) -> None:
+        self._keystone, self._connect_again_s = keystone, connect_again_s
+        transport = httpx.AsyncHTTPTransport(verify=trust.context(keystone.ca), socket_options=_KEEPALIVE)
+        self.web = httpx.AsyncClient(timeout=TIMEOUT, trust_env=False, transport=transport)
+        self._token = self._project = ""
         self._endpoints: dict[str, str] = {}
 
     async def log_in(self) -> None:
         """Raises httpx.HTTPError."""
         response = await authenticate(self.web, self._keystone)
         self._token = response.headers["X-Subject-Token"]
+        self._project = response.json()["token"].get("project", {}).get("id", "")
         self._endpoints = {service["type"]: endpoint["url"].rstrip("/")
                            for service in response.json()["token"].get("catalog", ())
                            for endpoint in service["endpoints"] if endpoint["interface"] == "internal"}
 
+    async def project(self) -> str:
+        """The project's ID."""
+        if not self._token:
+            await self.log_in()
+        return self._project
+
+    async def has(self, service: str) -> bool:
+        """Whether the catalog has that service."""
+        if not self._token:
+            await self.log_in()
+        return any(kind in self._endpoints for kind in _TYPES.get(service, (service,)))
+
     def url(self, service: str, path: str) -> str:
-        """``service`` is compute, network, image or volume."""
-        for kind in _TYPES[service]:
+        """``service`` is a type in the catalog, or ``volume``."""
+        for kind in _TYPES.get(service, (service,)):
             if kind in self._endpoints:
                 return f"{self._endpoints[kind]}{_VERSIONS.get(service, '')}{path}"
         raise ApiError(f"Keystone's catalog has no {service} service")
@@ -64,15 +85,36 @@ class Session:
     async def request(self, method: str, service: str, path: str, body: object = None,
                       query: Mapping[str, str] | None = None) -> Resource:
         """The response's JSON. Raises ``ApiError`` for an error status, and httpx.HTTPError."""
-        async def send() -> httpx.Response:
-            return await self.web.request(method, self.url(service, path), json=body, params=query,
-                                          headers=self.headers(service))
+        return _content(await self.send(method, service, path, body, query))
 
-        response = await send() if self._token else None
-        if response is None or response.status_code == 401:
-            await self.log_in()
-            response = await send()
-        return _content(response)
+    async def send(self, method: str, service: str, path: str, body: object = None,
+                   query: Mapping[str, str] | None = None, *, content: bytes | None = None,
+                   accept: str = "*/*") -> httpx.Response:
+        """One request with JSON or with ``content``, after a login if necessary. Raises like ``request``."""
+        headers = {"Accept": accept}
+        if content is not None:
+            headers["Content-Type"] = "application/octet-stream"
+
+        async def once() -> httpx.Response:
+            return await self.web.request(method, self.url(service, path), json=body, params=query or None,
+                                          content=content, headers={**self.headers(service), **headers})
+
+        end_s = time.monotonic() + self._connect_again_s
+        while True:
+            try:
+                response = await once() if self._token else None
+                if response is None or response.status_code == 401:
+                    await self.log_in()
+                    response = await once()
+                return _checked(response)
+            except (httpx.ConnectError, httpx.ConnectTimeout):
+                if time.monotonic() >= end_s:
+                    raise
+            await asyncio.sleep(POLL_S)
+
+    async def read(self, service: str, path: str, accept: str = "*/*") -> bytes:
+        """Download stored data, without a second attempt."""
+        return (await self.send("GET", service, path, accept=accept)).content
 
     async def get(self, service: str, path: str, **query: str) -> Resource:
         """Like ``request``, but retried after a connection error or a server error."""
@@ -88,7 +130,7 @@ class Session:
     async def upload(self, image: str, content: AsyncIterable[bytes]) -> None:
         """Store the data of a queued image."""
         headers = {**self.headers("image"), "Content-Type": "application/octet-stream"}
-        _content(await self.web.put(self.url("image", f"/images/{image}/file"), content=content,
+        _checked(await self.web.put(self.url("image", f"/images/{image}/file"), content=content,
                                     headers=headers))
 
     async def delete(self, service: str, path: str) -> None:
@@ -138,11 +180,15 @@ def describe(problem: Exception) -> str:
     return str(problem).partition("\n")[0] or type(problem).__name__
 
 
-def _content(response: httpx.Response) -> Resource:
+def _checked(response: httpx.Response) -> httpx.Response:
     if response.is_error:
         request, text = response.request, " ".join(response.text.split())[:300]
         raise ApiError(f"{request.method} {request.url.path}: status {response.status_code}: {text}",
                        response.status_code)
+    return response
+
+
+def _content(response: httpx.Response) -> Resource:
     with contextlib.suppress(ValueError):
         found: Resource = response.json()
         return found

@@ -1,9 +1,9 @@
 """The main loop of the client process, ``python -m fournines.drills.clients``.
 
 Its first input line is the settings as JSON, which keeps passwords out of its arguments. A line ``start
-PATH`` starts a task, and ``stop`` ends the process gracefully. The end of its input ends it at once. It
-prints the events of ``history.py``, and the status events {"event": "ready"}, {"event": "waiting", "path",
-"error"} and {"event": "finished"}.
+PATH`` starts a task, ``pause jobs`` lets no job start until ``resume jobs``, and ``stop`` ends the process
+gracefully. The end of its input ends it at once. It prints the events of ``history.py``, and the status
+events {"event": "ready"}, {"event": "waiting", "path", "error"} and {"event": "finished"}.
 
 It runs in a lab's client network namespace or, for real hosts, on the operator's machine.
 """
@@ -24,6 +24,7 @@ from typing import NoReturn
 from fournines.drills.clients.history import completed, invoked
 from fournines.drills.clients.workloads.paths import tasks, workloads
 from fournines.drills.clients.workloads.workload import Emit, Reply, Workload
+from fournines.drills.model.jobs import PAUSE_JOBS, RESUME_JOBS, tag_of
 from fournines.drills.model.operation import Operation, Outcome
 from fournines.drills.model.schedule import Grid, spread
 from fournines.drills.model.settings import ClientSettings, from_data
@@ -160,15 +161,33 @@ async def listen() -> tuple[ClientSettings, asyncio.StreamReader]:
 
 
 async def obey(reader: asyncio.StreamReader, stop: asyncio.Event,
-               triggers: Mapping[Workload, asyncio.Event] = NO_TASKS) -> None:
+               triggers: Mapping[Workload, asyncio.Event] = NO_TASKS,
+               jobs_allowed: asyncio.Event | None = None) -> None:
     """Follow the runner's commands. The end of the input means that the runner is gone."""
     while line := await reader.readline():
-        if line.strip() == b"stop":
+        command = line.decode().strip()
+        if command == "stop":
             stop.set()
+        elif command == PAUSE_JOBS and jobs_allowed is not None:
+            jobs_allowed.clear()
+        elif command == RESUME_JOBS and jobs_allowed is not None:
+            jobs_allowed.set()
         for workload, trigger in triggers.items():
-            if line.decode().strip() == f"start {workload.path}":
+            if command == f"start {workload.path}":
                 trigger.set()
     os._exit(1)
+
+
+async def _run_jobs(settings: ClientSettings, allowed: asyncio.Event, stop: asyncio.Event) -> None:
+    if settings.jobs is None or settings.keystone is None:
+        return
+    from fournines.drills.clients.jobs.loops import JobLoops  # httpx is slow to import
+
+    loops = JobLoops(settings.keystone, settings.jobs, tag_of(settings.run), allowed, emit)
+    async with asyncio.TaskGroup() as group:
+        running = group.create_task(loops.run())
+        await stop.wait()
+        running.cancel()
 
 
 async def main() -> None:
@@ -178,6 +197,9 @@ async def main() -> None:
         _raise_priority()
     stop = asyncio.Event()
     triggers = {task: asyncio.Event() for task in tasks(settings)}
-    obeying = asyncio.create_task(obey(reader, stop, triggers))
-    await drive(workloads(settings, emit), stop, triggers)
+    jobs_allowed = asyncio.Event()
+    jobs_allowed.set()
+    obeying = asyncio.create_task(obey(reader, stop, triggers, jobs_allowed))
+    await asyncio.gather(drive(workloads(settings, emit), stop, triggers),
+                         _run_jobs(settings, jobs_allowed, stop))
     obeying.cancel()

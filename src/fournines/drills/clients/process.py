@@ -13,7 +13,8 @@ from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import asynccontextmanager
 from pathlib import Path
 
-from fournines.drills.clients.history import Event, HistoryWriter
+from fournines.drills.clients.history import Event, HistoryWriter, job_of
+from fournines.drills.model.jobs import Job
 from fournines.drills.model.settings import TASKS, ClientSettings
 from fournines.errors import DrillError
 
@@ -39,6 +40,11 @@ class ClientProcess:
         self._failed_s: dict[str, float] = {}
         self._started_tasks: set[str] = set()
         self._running_tasks: set[str] = set()
+        self._running_jobs: dict[str, Job] = {}
+        self.first_jobs: dict[str, Job] = {}
+        """The latest record of the first job of each kind."""
+        self.last_job_began_s: dict[str, float] = {}
+        """When the newest job of each kind began."""
         self._listening = asyncio.create_task(self._listen(), name="client events")
 
     async def _listen(self) -> None:
@@ -67,6 +73,28 @@ class ClientProcess:
                 self._served_s[path] = max(due_s, self._served_s.get(path, due_s))
             case {"event": "invoke"} if path not in TASKS:
                 self._served_s.setdefault(path, -math.inf)
+            case {"event": "job"}:
+                self._hear_job(job_of(event))
+
+    def _hear_job(self, job: Job) -> None:
+        self._running_jobs[job.name] = job
+        if job.ended_s is not None:
+            del self._running_jobs[job.name]
+        if job.number == 1:
+            self.first_jobs[job.kind] = job
+        self.last_job_began_s[job.kind] = max(job.began_s, self.last_job_began_s.get(job.kind, job.began_s))
+
+    @property
+    def running_jobs(self) -> list[Job]:
+        return list(self._running_jobs.values())
+
+    @property
+    def is_running(self) -> bool:
+        return not self._listening.done()
+
+    def command(self, line: str) -> None:
+        """Send one of the commands that ``probe_loop.py`` describes."""
+        self._stdin.write(f"{line}\n".encode())
 
     def also_wait_for(self) -> asyncio.Event:
         """An event that must be set, too, before ``ready`` returns."""
@@ -78,7 +106,7 @@ class ClientProcess:
         if path not in self._started_tasks:
             self._started_tasks.add(path)
             self._running_tasks.add(path)
-            self._stdin.write(f"start {path}\n".encode())
+            self.command(f"start {path}")
 
     async def settled(self, timeout_s: float, progress: Callable[[str], None]) -> None:
         """Wait until every task has ended and every path has had a success since now, or the timeout."""

@@ -6,6 +6,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum
 
+from fournines.drills.model.jobs import Job
+
 
 class Outcome(StrEnum):
     """The result of a request. An error that does not prove failure is ``UNKNOWN``."""
@@ -94,6 +96,8 @@ class History:
     """For the value of each upload, what it has left."""
     objects: Mapping[str, StoredImage] = field(default_factory=dict)
     """The same for uploads to Swift."""
+    jobs: tuple[Job, ...] = ()
+    """The last record of each job, in the order in which they began."""
 
     def of(self, path: str) -> tuple[Operation, ...]:
         """The operations of one path."""

@@ -6,6 +6,7 @@ import json
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field
 
+from fournines.drills.model.jobs import JobSettings
 from fournines.drills.model.tenant import TenantSettings
 
 SQL_STANDING, SQL_NEW, AMQP = "SQL, standing connection", "SQL, new connection", "AMQP publish"
@@ -169,6 +170,7 @@ class ClientSettings:
     swift_url: str = ""
     dashboard: str = ""
     """The one of ``listings`` that takes a browser's session instead of a token."""
+    jobs: JobSettings | None = None
 
     def to_line(self) -> bytes:
         """One line of JSON. It contains passwords, so write it only to a pipe."""
@@ -179,7 +181,7 @@ def from_data(data: Mapping[str, object]) -> ClientSettings:
     """The inverse of ``to_line``. Raises TypeError for missing or unknown keys."""
     parts: dict[str, object] = dict(data)
     for name, kind in (("sql", SqlSettings), ("amqp", AmqpSettings), ("keystone", KeystoneSettings),
-                       ("tenant", TenantSettings)):
+                       ("tenant", TenantSettings), ("jobs", JobSettings)):
         value = parts.get(name)
         if isinstance(value, dict):
             parts[name] = kind(**value)

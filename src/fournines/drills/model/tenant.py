@@ -57,6 +57,8 @@ class FixtureRequest:
     """The key that the drills' own instance admits, in OpenSSH's format."""
     remove: bool = False
     """Delete the drills' resources instead."""
+    small_flavor: bool = False
+    """A flavor, even without ``template``."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -16,6 +16,7 @@ from fournines.blueprint.volumes import FILE_SYSTEM
 from fournines.cluster.timers import Chain, Timers
 from fournines.cluster.topology import Cluster
 from fournines.drills.model.drill import Capability, Target
+from fournines.drills.model.jobs import JobSettings
 from fournines.drills.model.settings import ClientSettings
 from fournines.drills.model.tenant import TenantSettings
 from fournines.drills.observe.liveness import WorkProbe, no_work
@@ -165,6 +166,8 @@ class Environment:
     """Reads the cluster file again, after a command that may have changed it or replaced nodes."""
     resume: Callable[[str], Awaitable[bool]] | None = None
     """Returns a compute to service that may have been fenced, and whether that succeeded."""
+    jobs: JobSettings | None = None
+    """None if no jobs run."""
 
     @property
     def has_pacemaker(self) -> bool:

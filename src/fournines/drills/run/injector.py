@@ -70,13 +70,13 @@ class Injector:
     during_status: int | None = None
     """The exit status of the drill's command, once it has run."""
 
-    async def inject(self, node_faults: Sequence[NodeFault], *, blocks: bool = False) -> tuple[Observation,
-                                                                                               float]:
+    async def inject(self, node_faults: Sequence[NodeFault], *, blocks: bool = False,
+                     hold: Callable[[], Awaitable[None]] | None = None) -> tuple[Observation, float]:
         """Inject, wait, and always undo. Returns the observed effect and the time of the undo.
 
         Each fault is on a different node. Equal faults are injected concurrently. The drill's main
         fault comes last, and all are undone together. With ``blocks``, the cluster's health is recorded
-        during the fault.
+        during the fault. The undo waits for ``hold``.
         """
         undos = tuple(undoing(node_fault.fault, node_fault.injection, self._timer(node_fault.injection))
                       for node_fault in node_faults)
@@ -90,6 +90,8 @@ class Injector:
                 self.tell(f"the fault stays until this command ends: {self.drill.during}")
                 self.during_status = await command.run_command(self.drill.during)
             await asyncio.sleep(end_s - time.monotonic())
+            if hold is not None and effect.shown:
+                await hold()
             if blocks:
                 self.folder.write_health(DURING, await self.env.health())
             self_healed = self.drill.self_heals or (self.env.has_pacemaker

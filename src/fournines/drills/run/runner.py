@@ -7,6 +7,7 @@ import time
 from collections.abc import Iterator, Sequence
 from contextlib import AsyncExitStack, contextmanager
 from dataclasses import asdict, dataclass, replace
+from functools import partial
 from pathlib import Path
 
 from fournines.drills.analysis.expectation import Expectation
@@ -16,12 +17,14 @@ from fournines.drills.analysis.result import Result
 from fournines.drills.checkers.bank import BankState
 from fournines.drills.checkers.instances import Sighting
 from fournines.drills.clients.endpoints import is_cloud, is_one
+from fournines.drills.clients.fixture_process import run_removal
 from fournines.drills.clients.history import HistoryWriter
 from fournines.drills.clients.process import ClientProcess, client_process
 from fournines.drills.faults.effects import Observation
-from fournines.drills.model.drill import Drill, Fault, Target
+from fournines.drills.model.drill import SILENCING, Drill, Fault, Target
 from fournines.drills.model.extent import Extent
 from fournines.drills.model.groups import DATABASE
+from fournines.drills.model.jobs import tag_of
 from fournines.drills.model.schedule import Timeline, Window
 from fournines.drills.model.settings import SERVER, TRANSFER
 from fournines.drills.observe import instance_hosts
@@ -42,6 +45,7 @@ from fournines.drills.observe.sampling import START_TIMEOUT_S, Sampling, samplin
 from fournines.drills.run import actions
 from fournines.drills.run.convergence import confirm, converge
 from fournines.drills.run.injector import Injector
+from fournines.drills.run.jobs import JobWaits
 from fournines.drills.run.postmortem import keep_console, keep_journals
 from fournines.drills.run.preflight import Progress, refuse_what_cannot_be, silently, wait_until_healthy
 from fournines.drills.run.retarget import redirected, target_of
@@ -82,7 +86,8 @@ async def run(drill: Drill, env: Environment, runs: Path, progress: Progress = s
         "seed": seed, "machines": env.made_of, "expect": [item.text for item in expect],
         "predicted": predicted(env.chains, drill.chain, lower_holds=drill.lower_holds and not node),
         "views_apart_s": env.views_apart_s if DATABASE in env.majorities else None,
-        "majorities": list(env.majorities), "orders": [asdict(order) for order in env.orders]})
+        "majorities": list(env.majorities), "orders": [asdict(order) for order in env.orders],
+        "jobs": env.jobs})
     with terminated_is_cancelled():
         return await _Run(drill, env, folder, progress, node, seed).run(whole)
 
@@ -106,7 +111,8 @@ class _Run:
         self._addresses = [str(vip.address) for vip in env.cluster.vips.values()]
         self._stamp = folder.name.split("-")[0].lower()
         self._injector = Injector(env, drill, folder, progress, self._stamp)
-        self._settings = env.clients(f"run_{self._stamp}_{time.monotonic_ns():x}")
+        self._settings = replace(env.clients(f"run_{self._stamp}_{time.monotonic_ns():x}"), jobs=env.jobs)
+        self._jobs: JobWaits | None = None
         self._violated = False
         self._sightings: list[Sighting] = []
         self._patience = CLOUD_PATIENCE if is_cloud(env.cluster) else 1
@@ -120,15 +126,27 @@ class _Run:
                 self._folder.write_health(BEFORE, whole)
             if self._env.tenant is not None:
                 self._settings = replace(self._settings, tenant=await self._env.tenant(self._tell))
-            with self._unknown_if_starved(cpu_load):
-                began_s = await (self._restart_instance if self._fault.target is Target.INSTANCE_HOST
-                                 else self._experiment)(cpu_load)
+            try:
+                with self._unknown_if_starved(cpu_load):
+                    began_s = await (self._restart_instance if self._fault.target is Target.INSTANCE_HOST
+                                     else self._experiment)(cpu_load)
+            finally:
+                await self._remove_resources()
         result = reevaluate(self._folder.path)
         self._folder.write(VERDICT, result.as_data())
         if result.verdict.truth is not True:
             self._tell("saving the nodes' journals")
             await keep_journals(self._env.nodes, self._folder, time.monotonic() - began_s)
         return result
+
+    async def _remove_resources(self) -> tuple[str, ...] | None:
+        """Delete what the jobs have left, once. Returns what remains, or None if that is unknown."""
+        keystone = self._env.clients(self._settings.run).keystone   # an operation may have changed it
+        if self._jobs is None or keystone is None:
+            return None
+        left = await run_removal(self._env.client_prefix, keystone, tag_of(self._settings.run), self._tell)
+        self._jobs = None
+        return left
 
     @contextmanager
     def _unknown_if_starved(self, cpu_load: Sequence[Reading]) -> Iterator[None]:
@@ -189,6 +207,12 @@ class _Run:
                 async with (client_process(self._env.client_prefix, self._settings, asked,
                                            self._folder.clients_log) as clients,
                             rpc_calls(self._env, clients)):
+                    if self._settings.jobs is not None:
+                        self._jobs = JobWaits(self._settings.jobs, clients, self._tell)
+                    self._tell("waiting until every client path is served")
+                    await clients.ready()
+                    if self._jobs is not None:
+                        await self._jobs.first_round()
                     if self._drill.injects:
                         return await self._inject_and_recover(samples, clients, cpu_load)
                     return await self._watch_and_recover(samples, clients, cpu_load)
@@ -196,8 +220,6 @@ class _Run:
     async def _watch_and_recover(self, samples: Sampling, clients: ClientProcess,
                                  cpu_load: Sequence[Reading]) -> float:
         """Without a fault. The checks at the end are of the cluster that the file describes then."""
-        self._tell("waiting until every client path is served")
-        await clients.ready()
         before = await self._baseline(clients)
         injected_s = time.monotonic()
         healed_s = await self._injector.watch()
@@ -223,8 +245,6 @@ class _Run:
 
     async def _inject_and_recover(self, samples: Sampling, clients: ClientProcess,
                                   cpu_load: Sequence[Reading]) -> float:
-        self._tell("waiting until every client path is served")
-        await clients.ready()
         finder = Targets(self._drill, self._env, self._settings, samples, self._named, self._seed)
         at_first = await finder.find()
         before = await self._baseline(clients)
@@ -233,8 +253,12 @@ class _Run:
         beside = await finder.beside(targets[0])
         extent = Extent(self._drill, len(targets), len(self._env.cluster.controllers))
         injected_s = time.monotonic()
+        hold = None
+        if self._jobs and self._fault.effect in SILENCING and not (extent.blocks or extent.is_beyond):
+            hold = partial(self._jobs.before_undo, injected_s, injected_s + self._target_s)
         with self._creating_a_server(clients, extent):
-            effect, healed_s = await self._injector.inject([*beside, *node_faults], blocks=extent.blocks)
+            effect, healed_s = await self._injector.inject([*beside, *node_faults], blocks=extent.blocks,
+                                                           hold=hold)
         if self._fault.target is Target.INSTANCE_HOST:
             await self._resume(targets[0])
         if self._drill.then is not None:
@@ -257,10 +281,13 @@ class _Run:
         if self._settings.tenant is not None and converged.truth:   # instances may still be booting
             self._start_task(clients, SERVER)
             await clients.settled(self._drill.converge_s, self._tell)
+        if self._jobs is not None:
+            await self._drain_jobs(self._jobs, len(targets))
         await asyncio.sleep(max(healed_s, converged.missing_s or healed_s) + SETTLE_S - time.monotonic())
         timeline = Timeline(began_s, injected_s, healed_s, time.monotonic())
         self._tell("stopping the clients and reading back their writes")
         finished = await clients.stop()
+        left = await self._remove_resources()
         converged = await confirm(self._env, converged, self._folder, healed_s, self._drill.converge_s,
                                   self._tell)
         if converged.timed_out and is_saturated(cpu_load, Window(healed_s, time.monotonic())):
@@ -279,8 +306,25 @@ class _Run:
         self._folder.write(OBSERVED, Observed(
             targets, effect, converged.truth, converged.because, finished, converged.redundancy(timeline),
             rows, bank, before.traces, traces_after, told.steps, tuple(cpu_load),
-            told.actions, self._injector.during_status, tuple(self._sightings)).as_data(), indent=None)
+            told.actions, self._injector.during_status, tuple(self._sightings), left).as_data(), indent=None)
         return began_s
+
+    @property
+    def _target_s(self) -> float:
+        """How long after a single fault jobs may still be interrupted."""
+        return max(self._env.cluster.recovery.recover_within_s, self._drill.instance_within_s)
+
+    async def _drain_jobs(self, jobs: JobWaits, targets: int) -> None:
+        """Let the jobs end, after one of each kind has begun on the recovered cluster."""
+        self._tell("waiting until the last jobs have ended")
+        last, now_s = self._injector.injections[-1], time.monotonic()
+        extent = Extent(self._drill, targets, len(self._env.cluster.controllers))
+        if not self._drill.injects:
+            await jobs.drain(last.injected_s, last.injected_s)
+        elif extent.is_beyond or extent.blocks:
+            await jobs.drain(now_s, max(now_s, last.undone_s + self._target_s))
+        else:
+            await jobs.drain(last.injected_s, max(last.undone_s, last.injected_s + self._target_s))
 
     def _start_task(self, clients: ClientProcess, path: str) -> None:
         tenant = self._settings.tenant

@@ -110,7 +110,7 @@ def _own_keys(state: Path) -> tuple[str, str]:
 
 def preparing(paths: frozenset[TenantPath], options: TenantOptions, prefix: Sequence[str],
               accounts: tuple[KeystoneSettings, KeystoneSettings], state: Path,
-              guest_image: Callable[[], Path]) -> PrepareTenant:
+              guest_image: Callable[[], Path], small_flavor: bool = False) -> PrepareTenant:
     """``accounts`` are the drills' user and Fournines's own. ``guest_image`` may block while it builds."""
     on_instance = bool(paths & _ON_INSTANCE)
     own = on_instance and not options.server
@@ -121,7 +121,7 @@ def preparing(paths: frozenset[TenantPath], options: TenantOptions, prefix: Sequ
         file = await asyncio.to_thread(guest_image) if template and not options.image else ""
         found = await run_fixture(prefix, *accounts, FixtureRequest(
             template, own, TenantPath.VOLUME in paths, options.server, options.image, str(file),
-            options.flavor, public), progress)
+            options.flavor, public, small_flavor=small_flavor), progress)
         device = options.volume_device or found.device
         return replace(found, create_server=TenantPath.SERVER in paths, user=options.ssh_user or GUEST_USER,
                        private_key=private, floating_ip=TenantPath.FLOATING_IP in paths,

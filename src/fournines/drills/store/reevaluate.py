@@ -13,6 +13,7 @@ from itertools import repeat, takewhile
 from pathlib import Path
 
 from fournines.cluster.timers.waits import give_up_s
+from fournines.drills.analysis.disturbances import of_faults
 from fournines.drills.analysis.evaluate import HEALTHY_AGAIN, NOT_KEPT, evaluate
 from fournines.drills.analysis.evidence import Evidence
 from fournines.drills.analysis.expectation import Seen, parse
@@ -22,6 +23,7 @@ from fournines.drills.analysis.prediction import derivation_of, predicted_for
 from fournines.drills.analysis.result import Result, Row
 from fournines.drills.analysis.spec import drill_from_data
 from fournines.drills.checkers.gaps import measure
+from fournines.drills.checkers.jobs import JobRow, JobRules, job_rows, job_verdicts
 from fournines.drills.checkers.majorities import View
 from fournines.drills.faults.effects import Observation
 from fournines.drills.model.drill import SILENCING, Drill, Target
@@ -71,6 +73,12 @@ def _evaluated(path: Path, observed: Observed, *, complete: bool) -> Result:
                 evidence.targets if evidence.silences else (),
                 [item for item in verdicts if item.question.startswith((SQL_BANK, IMAGES, OBJECTS))],
                 {name: record.sampling.samples(address) for name, address in _vips(record).items()})
+    jobs: tuple[JobRow, ...] = ()
+    if record.spec.settle_s is not None:
+        disturbances = of_faults(evidence, record.injections, target_s, observed.redundancy)
+        rules = JobRules(record.timeline, record.spec.settle_s, disturbances, has_return=drill.injects)
+        verdicts += job_verdicts(record.history.jobs, rules, observed.left)
+        jobs = job_rows(record.history.jobs, rules)
     if observed.during_status is not None:
         when = " during the fault" if drill.injects else ""
         verdicts.append(Verdict(f"`{drill.during}` succeeds{when}", observed.during_status == 0,
@@ -78,7 +86,7 @@ def _evaluated(path: Path, observed: Observed, *, complete: bool) -> Result:
     verdicts += _expected(record.spec.expect, verdicts[0], seen)
     return Result(drill.name, evidence.target, target_s, merge(drill.name, verdicts), tuple(verdicts),
                   tuple(rows), path, tuple(findings), observed.redundancy, observed.steps,
-                  happened(drill, observed.targets))
+                  happened(drill, observed.targets), jobs)
 
 
 def _too_long(record: Record, rows: Sequence[Row], slow_s: float) -> list[tuple[str, Window]]:

@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 
 from fournines.drills.analysis.confidence import runs_to_show
 from fournines.drills.analysis.result import FAULT, RESULTS, Result, Row
+from fournines.drills.checkers.jobs import JobRow
 from fournines.drills.model.redundancy import Redundancy
 from fournines.drills.model.verdict import Verdict
 from fournines.report.console import count, seconds
@@ -119,6 +120,13 @@ def served_again(row: Row) -> str:
     if row.first_success_s is None:
         return "no gap"
     return "never" if math.isinf(row.first_success_s) else seconds(row.first_success_s)
+
+
+def settled(row: JobRow) -> str:
+    """When the last interrupted job of a kind had ended."""
+    if row.settled_after_s is not None:
+        return seconds(row.settled_after_s)
+    return "never" if row.interrupted else "-"
 
 
 def late_gaps(rows: Sequence[Row]) -> str:

@@ -57,7 +57,7 @@ def _environment() -> Environment:
         series_headline=formatting.SERIES_HEADLINE, shows=formatting.shows,
         served_again=formatting.served_again, late_gaps=formatting.late_gaps, redundant=formatting.redundant,
         bounds=formatting.bounds, lost=formatting.lost, healthy_again=HEALTHY_AGAIN, uploads=IMAGES,
-        overloaded=OVERLOADED)
+        overloaded=OVERLOADED, settled=formatting.settled)
     found.filters.update(seconds=seconds, at_most=formatting.at_most, share=formatting.share,
                          times=formatting.times,
                          moment=formatting.moment, shown=lambda value_s: shown(round(value_s, 3)))

@@ -16,6 +16,7 @@ from rich.text import Text
 from fournines.cluster.timers.timer import shown as shown_duration
 from fournines.drills.analysis.result import FAULT, RETURN, Result, Row
 from fournines.drills.catalog import plain_name
+from fournines.drills.checkers.jobs import JobRow
 from fournines.drills.model.drill import Drill
 from fournines.drills.model.settings import CONNECTION, TASKS
 from fournines.drills.model.verdict import Verdict
@@ -23,6 +24,7 @@ from fournines.drills.observe.pacemaker_log import shown
 from fournines.drills.run.suites import SUITE_ALIASES, Suite
 from fournines.findings import Finding
 from fournines.report.console import BAD, DOUBTFUL, GOOD, QUIET, STRONG, count, line, seconds
+from fournines.report.drill.formatting import settled
 from fournines.report.drill.summary import summary
 
 Cell: TypeAlias = str | Text
@@ -31,7 +33,7 @@ _WIDTH = 80   # columns
 _UNLIMITED = 1000
 _MOST_REASONS = 4   # of each result
 _NO_BREAK = "\N{NO-BREAK SPACE}"
-_WITHOUT_A_ROW = (*TASKS, f"{CONNECTION} stays", "`")   # these checks are shown even if they pass
+_WITHOUT_A_ROW = (*TASKS, f"{CONNECTION} stays", "`", "jobs ")   # these checks are shown even if they pass
 
 
 def show_drills(console: Console, drills: Iterable[Drill]) -> None:
@@ -74,6 +76,9 @@ def show_result(console: Console, result: Result) -> None:
     if Measurement.get(console, console.options.update_width(_UNLIMITED), table).maximum > width:
         table.padding = (0, 1, 0, 0)
     console.print(table, width=width)
+    if result.jobs:
+        console.print()
+        console.print(_jobs(result.jobs), width=width)
     if result.steps:
         console.print()
         _show_steps(console, result)
@@ -141,6 +146,18 @@ def _paths(result: Result) -> Table:
         table.add_column(column, overflow="fold")
     for row in result.rows:
         table.add_row(*_cells(row))
+    return table
+
+
+def _jobs(rows: Sequence[JobRow]) -> Table:
+    table = Table(box=None, header_style=QUIET, padding=(0, 2, 0, 0), pad_edge=False)
+    for column in ("job", "ran", "succeeded", "failed", "stuck", "interrupted", "settled after"):
+        table.add_column(column, overflow="fold")
+    for row in rows:
+        table.add_row(row.kind, str(row.jobs), str(row.succeeded),
+                      Text(str(row.failed), style=DOUBTFUL if row.failed else ""),
+                      Text(str(row.stuck), style=BAD if row.stuck else ""), str(row.interrupted),
+                      settled(row))
     return table
 
 

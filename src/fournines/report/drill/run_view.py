@@ -14,6 +14,7 @@ from fournines.drills.analysis.predicted_gap import Agreement, PredictedGap, agr
 from fournines.drills.analysis.prediction import Derivation, derivation_of, predicted_for
 from fournines.drills.analysis.result import Row, results_as_data, results_of
 from fournines.drills.checkers.gaps import Gap, gaps, of_fault, of_return
+from fournines.drills.checkers.jobs import JobRow
 from fournines.drills.model.operation import Outcome
 from fournines.drills.model.redundancy import Redundancy
 from fournines.drills.model.schedule import Injection
@@ -118,6 +119,7 @@ class RunView:
     """The steps of Pacemaker's failover, if any."""
     findings: tuple[Finding, ...] = ()
     """Warnings that do not affect the verdict."""
+    jobs: tuple[JobRow, ...] = ()
 
     @property
     def results(self) -> dict[str, Verdict]:
@@ -179,7 +181,7 @@ def run_view(run: Recorded) -> RunView:
         singletons=singletons(run),
         timers=_timers(run, derivation), no_derivation=derivation.because,
         untested=untested(run, derivation.predicted), notes=run.notes, redundancy=run.result.redundancy,
-        steps=run.result.steps, findings=run.result.findings)
+        steps=run.result.steps, findings=run.result.findings, jobs=run.result.jobs)
 
 
 def _path(run: Recorded, row: Row, predicted: PredictedGap | None) -> PathView:

@@ -7,7 +7,9 @@ from collections.abc import Sequence
 
 from fournines.cluster.timers.timer import shown
 from fournines.drills.analysis.result import FAULT, Result, Row
+from fournines.drills.checkers.jobs import JobRow
 from fournines.drills.model.verdict import worst
+from fournines.report.console import count
 
 
 def summary(result: Result) -> str:
@@ -16,9 +18,20 @@ def summary(result: Result) -> str:
     served, served_truth = _served(result)
     written, written_truth = _written(result.rows)
     truth = result.results.get(FAULT, result.verdict).truth
-    others = "" if truth or truth is worst((served_truth, written_truth)) else \
+    jobs_truth = worst(verdict.truth for verdict in result.verdicts
+                       if verdict.question.startswith("jobs ") and not verdict.on_return)
+    told_truth = worst((served_truth, written_truth, jobs_truth is not False))
+    others = "" if truth or truth is told_truth else \
         " Another check is unknown." if truth is None else " Another check failed."
-    return f"{happened}. {served}{written}.{others}"
+    return f"{happened}. {served}{written}.{_jobs(result.jobs)}{others}"
+
+
+def _jobs(rows: Sequence[JobRow]) -> str:
+    if not rows:
+        return ""
+    ran, failed = sum(row.jobs for row in rows), sum(row.failed for row in rows)
+    stuck = sum(row.stuck for row in rows)
+    return f" Of {count(ran, 'job')}, {failed or 'none'} failed and {stuck or 'none'} got stuck."
 
 
 def _served(result: Result) -> tuple[str, bool | None]:

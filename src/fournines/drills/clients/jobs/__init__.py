@@ -1,0 +1,1 @@
+"""Runs a tenant's jobs in the client process, and deletes what they leave."""

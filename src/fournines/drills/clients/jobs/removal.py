@@ -1,0 +1,84 @@
+"""Deletes the resources whose names have a tag, as their owner, with ordinary requests."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import math
+import time
+from collections.abc import Callable, Sequence
+from urllib.parse import quote
+
+import httpx
+
+from fournines.drills.clients.jobs import resources
+from fournines.drills.clients.jobs.resources import GONE, Collection, Ref, ref_of, swift_listing, tagged
+from fournines.drills.clients.openstack import POLL_S, ApiError, Session, describe
+
+IN_ORDER = (resources.STACKS, resources.LOAD_BALANCERS, resources.ZONES, resources.SECRETS,
+            resources.CONTAINERS, resources.SERVERS, resources.BACKUPS, resources.SNAPSHOTS,
+            resources.VOLUMES, resources.IMAGES, resources.ROUTERS, resources.PORTS, resources.NETWORKS)
+"""A resource comes before those that it uses. A network takes its subnets along."""
+SLOW_AFTER_S, SLOW_POLL_S = 30.0, 10.0   # what is still there by then may be stuck for long
+
+
+async def remove_tagged(api: Session, tag: str, collections: Sequence[Collection] = IN_ORDER, *,
+                        within_s: float = math.inf,
+                        on_left: Callable[[Sequence[str]], None] = lambda left: None) -> list[str]:
+    """Delete until nothing is left or the time is over. Returns a sentence on each resource that is left.
+
+    ``on_left`` gets those sentences after each round that found any.
+    """
+    began_s = time.monotonic()
+    while left := await _delete_once(api, tag, collections):
+        on_left(left)
+        waited_s = time.monotonic() - began_s
+        if waited_s > within_s:
+            break
+        await asyncio.sleep(POLL_S if waited_s < SLOW_AFTER_S else SLOW_POLL_S)
+    return left
+
+
+async def _delete_once(api: Session, tag: str, collections: Sequence[Collection]) -> list[str]:
+    """Ask for the deletion of every resource. Returns those that were there."""
+    left = []
+    for collection in sorted(collections, key=IN_ORDER.index):
+        try:
+            if not await api.has(collection.service):
+                continue
+            listed = [resource async for resource in tagged(api, collection, tag)]
+        except (ApiError, httpx.HTTPError) as problem:
+            if not (isinstance(problem, ApiError) and problem.status == httpx.codes.FORBIDDEN):
+                left.append(f"the {collection.name}s cannot be listed: {describe(problem)}")
+            continue   # a user without a role for the service has created nothing there
+        for resource in listed:
+            ref = ref_of(collection, resource)
+            if ref.status(resource) not in GONE and await _was_there(api, ref):
+                left.append(f"{ref} is {ref.status(resource) or 'there'}")
+    return left
+
+
+async def _was_there(api: Session, ref: Ref) -> bool:
+    """Try to delete it. A service refuses that while the resource is busy or in use."""
+    try:
+        await delete(api, ref)
+    except ApiError as problem:
+        return problem.status != httpx.codes.NOT_FOUND   # Swift's listings lag
+    except httpx.HTTPError:
+        pass
+    return True
+
+
+async def delete(api: Session, ref: Ref) -> None:
+    """Ask for the deletion of a resource, after emptying a container or disconnecting a router."""
+    service = ref.collection.service
+    if ref.collection is resources.CONTAINERS:
+        for stored in await swift_listing(api, ref.path):
+            await api.delete(service, f"{ref.path}/{quote(stored['name'])}")
+    if ref.collection is resources.ROUTERS:
+        for port in (await api.request("GET", service, "/ports", query={"device_id": ref.id}))["ports"]:
+            if "interface" in port["device_owner"]:
+                with contextlib.suppress(ApiError):   # the router's deletion then says what is wrong
+                    await api.request("PUT", service, f"{ref.path}/remove_router_interface",
+                                      {"port_id": port["id"]})
+    await api.request("DELETE", service, ref.path + ref.collection.delete_query)
