@@ -179,6 +179,7 @@ MODULES = {
 # Old "module.name": new "module.name", for a renamed or moved class, function or constant.
 # If the old module is in MODULES, either of its paths works on the left.
 NAMES = {
+    "drills.clients.workloads.instance.SECTORS": "drills.model.tenant.SECTORS",
     "layers.api.node.host_records.TOKEN_CACHE": "layers.api.node.cloud_records.TOKEN_CACHE",
     "api.operations.members.FORGET": "_adapters.FORGET",
     "api.operations.members.PREPARE": "_adapters.PREPARE",

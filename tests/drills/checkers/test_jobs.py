@@ -10,12 +10,12 @@ from fournines.drills.checkers.jobs import (
     ALL_SUCCEED,
     INTACT_DATA,
     LATER_SUCCEED,
-    NOTHING_LEFT,
     Disturbance,
     JobRow,
     JobRules,
     job_rows,
     job_verdicts,
+    nothing_left,
 )
 from fournines.drills.model.jobs import INTACT, Job
 from fournines.drills.model.operation import OTHER_BYTES
@@ -34,8 +34,8 @@ def job(began_s: float, ended_s: float | None, failed_s: float | None = None, sl
 GOOD = [job(10, 40, 20), job(90, 120), job(140, 160), job(510, 530)]
 
 
-def checked(*more: Job, rules: JobRules = RULES, left: tuple[str, ...] = ()) -> dict[str, Verdict]:
-    return {verdict.question: verdict for verdict in job_verdicts([*GOOD, *more], rules, left)}
+def checked(*more: Job, rules: JobRules = RULES) -> dict[str, Verdict]:
+    return {verdict.question: verdict for verdict in job_verdicts([*GOOD, *more], rules)}
 
 
 def missed(*more: Job, rules: JobRules = RULES) -> dict[str, bool | None]:
@@ -73,7 +73,7 @@ def test_a_second_fault_does_not_excuse_a_job_that_was_stuck_before() -> None:
 
 def test_without_a_fault_no_job_may_fail() -> None:
     planned = JobRules(RULES.timeline, 300.0)
-    assert list(checked(rules=planned)) == [ALL_SUCCEED, NOTHING_LEFT]
+    assert list(checked(rules=planned)) == [ALL_SUCCEED]
     assert missed(job(95, 110, 101), rules=planned) == {ALL_SUCCEED: False}
 
 
@@ -82,9 +82,9 @@ def test_wrong_contents_fail_even_in_an_interrupted_job() -> None:
     assert missed(replace(job(95, 110, 105), contents=OTHER_BYTES)) == {INTACT_DATA: False}
 
 
-def test_what_cannot_be_deleted_counts_for_the_return() -> None:
-    verdict = checked(left=("volume v is deleting",))[NOTHING_LEFT]
-    assert (verdict.truth, verdict.on_return, verdict.evidence) == (False, True, ("volume v is deleting",))
+def test_what_is_left_fails_and_what_cannot_be_listed_is_unknown() -> None:
+    unlisted, stuck = "the images cannot be listed: ConnectError", "volume v is deleting"
+    assert [nothing_left(left).truth for left in ((), (unlisted,), (unlisted, stuck))] == [True, None, False]
 
 
 def test_the_table_counts_the_jobs_since_the_fault() -> None:

@@ -128,6 +128,8 @@ def evaluate(evidence: Evidence, *, recover_within_s: float, slow_s: float,
     verdicts += _keeping(evidence, store_of)
     verdicts += _checked(evidence)
     verdicts += _of_tenant(evidence)
+    if evidence.outside:
+        return [*verdicts, *_throughout(evidence)], rows, []
     if evidence.injected:   # an operation is meant to change files
         left = _if_kept(evidence, left_as_found(evidence.traces_before, evidence.traces_after))
         verdicts.append(replace(left, on_return=True))
@@ -201,7 +203,7 @@ def _placed(whole_run: Verdict, until_undo: Verdict) -> Verdict:
 
 def _throughout(evidence: Evidence) -> list[Verdict]:
     """What must hold at every moment: one owner, writer and majority, and the same open connection."""
-    history, found = evidence.history, _owners(evidence)
+    history, found = evidence.history, [] if evidence.outside else _owners(evidence)
     inserts = [item for path in INSERTS for item in history.of(path)]
     if inserts:
         causes = len(evidence.faults) if evidence.injected else TURNS * len(evidence.controllers)

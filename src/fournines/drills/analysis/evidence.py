@@ -93,6 +93,8 @@ class Evidence:
     """The recovery target of the drill's instance, if the fault restarts that."""
     sightings: Sequence[Sighting] = ()
     """Where that instance ran."""
+    outside: bool = False
+    """Whether the run had only a tenant's credentials. The checks of the nodes are then left out."""
 
     @property
     def target(self) -> str:

@@ -78,6 +78,15 @@ def parse(text: str) -> Expectation:
     raise _not_understood(words)
 
 
+def parse_from_outside(text: str) -> Expectation:
+    """The same for a run that cannot see the nodes, and does not know when a fault began."""
+    expectation = parse(text)
+    if expectation.text.startswith("within "):
+        raise DrillError(f"a tenant cannot check: {expectation.text}",
+                         hint=f"--within limits every gap. Otherwise write: {'; or: '.join(FORMS[-2:])}")
+    return expectation
+
+
 def _not_understood(words: str) -> DrillError:
     return DrillError(f"cannot parse the expectation: {words}",
                       hint=f"write one of: {'; '.join(FORMS)}")

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 
 from fournines.drills.model.drill import Act, Drill
+from fournines.drills.model.outside import OBSERVE
 
 _HAPPENED: Mapping[Act, str] = {
     Act.POWER_OFF: "{nodes} lost power",
@@ -19,6 +20,8 @@ _HAPPENED: Mapping[Act, str] = {
 
 def happened(drill: Drill, targets: Sequence[str]) -> str:
     """Such as ``ctl2 lost power``. The drill's summary describes the rarer faults, and several at once."""
+    if drill.name == OBSERVE:
+        return f"A tenant's clients watched {targets[0]}"
     if not drill.injects:
         return "No fault was injected"
     fault, nodes = drill.fault, " and ".join(filter(None, (", ".join(targets[:-1]), targets[-1])))

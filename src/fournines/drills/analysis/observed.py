@@ -53,6 +53,8 @@ class Observed:
     """The run's OpenStack resources that could not be deleted. None if that was not tried."""
     left_out: Mapping[str, str] = field(default_factory=dict)
     """The client paths and jobs that the run left out, with the reason."""
+    interrupted: bool = False
+    """Whether Ctrl-C ended the watching early."""
 
     def as_data(self) -> dict[str, object]:
         """Plain data. Equal digests become equal numbers."""
@@ -67,7 +69,7 @@ class Observed:
             "redundancy": None if self.redundancy is None else self.redundancy.as_data(),
             "rows": _grouped(self.rows, list), "bank": _grouped(self.bank, asdict),
             "before": _grouped(before, asdict), "after": _grouped(changed, asdict),
-            "left": self.left, "left_out": self.left_out,
+            "left": self.left, "left_out": self.left_out, "interrupted": self.interrupted,
             "steps": [step.as_data() for step in self.steps],
             **({"sightings": list(map(asdict, self.sightings))} if self.sightings else {}),
             **{key: list(map(asdict, self.cpu_load)) for key in ("cpu_load", "processors")},
@@ -80,7 +82,9 @@ def observed_from_data(data: Data) -> Observed:
                        for key in ("before", "after"))
     return Observed(
         _targets(data), _observation(object_(data, "effect")), truth_of(data["whole_again"]),
-        str(data["convergence"]), data["finished"] is True, redundancy_from_data(object_(data, "redundancy")),
+        str(data["convergence"]), data["finished"] is True,
+        redundancy_from_data(object_(data, "redundancy")) if data["redundancy"] else None,
+        interrupted=data.get("interrupted") is True,
         rows=_ungrouped(data, "rows", lambda item: _texts(item, "has")),
         bank=_ungrouped(data, "bank", lambda item: _bank_state(object_(item, "has"))),
         before=before, after={**before, **changed},

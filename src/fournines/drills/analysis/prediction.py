@@ -52,6 +52,8 @@ class Derivation:
 
 def derivation_of(spec: Spec) -> Derivation:
     """The recorded cluster's timers with their formulas, if they match the recorded values."""
+    if spec.outside:
+        return Derivation(None, "a tenant cannot see the cloud's timers")
     try:
         timers = derive(spec.cluster)
     except ClusterFileError as problem:

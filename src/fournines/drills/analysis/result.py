@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Mapping, Sequence
-from dataclasses import asdict, dataclass, replace
+from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 
 from fournines.drills.checkers.gaps import Gap, PathMeasure
@@ -99,6 +99,8 @@ class Result:
     """The fault in words, such as ``ctl2 lost power``. Empty for old runs."""
     jobs: tuple[JobRow, ...] = ()
     """A row for each kind of job that ran."""
+    left_out: Mapping[str, str] = field(default_factory=dict)
+    """What the run could not measure, with the reason. It does not affect the verdict."""
 
     @property
     def results(self) -> dict[str, Verdict]:
@@ -114,7 +116,7 @@ class Result:
                 "steps": [step.as_data() for step in self.steps],
                 "redundancy": None if self.redundancy is None else self.redundancy.as_data(),
                 "happened": self.happened, "jobs": [asdict(row) for row in self.jobs],
-                **results_as_data(self.results)}
+                "left_out": dict(self.left_out), **results_as_data(self.results)}
 
 
 def results_of(verdicts: Sequence[Verdict]) -> dict[str, Verdict]:
@@ -152,7 +154,8 @@ def result_from_data(data: Data, folder: Path) -> Result:
         redundancy_from_data(object_(data, "redundancy")) if data.get("redundancy") else None,
         tuple(map(step_from_data, objects(data, "steps"))) if "steps" in data else (),
         str(data.get("happened", "")),
-        tuple(map(_job_row_from_data, objects(data, "jobs"))) if "jobs" in data else ())
+        tuple(map(_job_row_from_data, objects(data, "jobs"))) if "jobs" in data else (),
+        {what: str(why) for what, why in object_(data, "left_out").items()} if "left_out" in data else {})
 
 
 def _job_row_from_data(data: Data) -> JobRow:

@@ -55,11 +55,14 @@ class Spec:
     """Pacemaker's ordering constraints."""
     settle_s: float | None = None
     """How long an interrupted job may take. None if no jobs ran."""
+    outside: str = ""
+    """Keystone's address, if the run had only a tenant's credentials. ``cluster`` then has only a name and a
+    recovery target."""
 
     @property
     def address(self) -> str:
         """The address that the clients used."""
-        return str(self.cluster.service_vip.address)
+        return self.outside or str(self.cluster.service_vip.address)
 
 
 def spec_from_data(data: Data) -> Spec:
@@ -73,7 +76,8 @@ def spec_from_data(data: Data) -> Spec:
         chain=str(drill["chain"]) if "chain" in drill else CHAIN_OF_OLD_RUNS,
         lower_holds=drill.get("lower_holds") is not False and not data.get("named"),
         observe_s=number(drill, "observe_s"), slow_s=number(drill, "slow_s"),
-        cluster=_cluster(object_(data, "cluster")),
+        cluster=_cloud(object_(data, "cloud")) if "cloud" in data else _cluster(object_(data, "cluster")),
+        outside=str(object_(data, "cloud")["address"]) if "cloud" in data else "",
         timers={name: str(value) for name, value in timers.items()},
         several=any(map(drill.get, ("beside", "then", "rolling"))),
         machines={name: str(value) for name, value in object_(data, "machines").items()}
@@ -122,6 +126,10 @@ def _broken(fault: Data) -> str:
     """The unit or the networks. The oldest runs name neither."""
     networks = items(fault, "networks") if "networks" in fault else []
     return str(fault.get("unit", "")) or " and ".join(map(str, networks))
+
+
+def _cloud(data: Data) -> Cluster:
+    return Cluster(str(data["name"]), "", "", Recovery(number(data, "recover_within_s")), {}, {}, (), {})
 
 
 def _cluster(data: Data) -> Cluster:

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
 from fournines.cluster.timers.timer import shown
-from fournines.drills.model.jobs import Job, JobKind
+from fournines.drills.model.jobs import NOT_LISTED, Job, JobKind
 from fournines.drills.model.operation import OTHER_BYTES
 from fournines.drills.model.schedule import Timeline
 from fournines.drills.model.verdict import Verdict
@@ -15,7 +15,7 @@ from fournines.drills.model.verdict import Verdict
 LATER_SUCCEED = "jobs that start after the recovery target succeed"
 ALL_SUCCEED = "jobs succeed"
 INTACT_DATA = "jobs read back what they wrote"
-NOTHING_LEFT = "jobs leave nothing that their owner cannot delete"
+NOTHING_LEFT = "everything that the run created is deleted"
 MOST_NAMED = 50   # jobs in a verdict's evidence
 
 
@@ -113,25 +113,24 @@ def _row(kind: str, jobs: Sequence[Job], rules: JobRules) -> JobRow:
                   settled_after_s, statistics.median(durations_s) if durations_s else None)
 
 
-def job_verdicts(jobs: Sequence[Job], rules: JobRules, left: Sequence[str] | None) -> list[Verdict]:
-    """``left`` describes the resources that could not be deleted at the end. None if that is unknown."""
+def job_verdicts(jobs: Sequence[Job], rules: JobRules) -> list[Verdict]:
+    """Without an injected fault, a check that has no jobs to examine is left out."""
     counted = rules.counted(jobs)
     interrupted = [job for job in counted if rules.settles_from_s(job) is not None]
     others = [job for job in counted if rules.settles_from_s(job) is None]
-    verdicts = _of_others(others, rules)
-    if rules.disturbances:
+    verdicts = _of_others(others, rules) if others or rules.has_return or not interrupted else []
+    if interrupted or rules.has_return:
         verdicts.append(_settle(interrupted, rules))
     if compared := [job for job in jobs if job.contents]:
         verdicts.append(_intact(compared, rules))
-    return [*verdicts, replace(nothing_left(NOTHING_LEFT, left), on_return=rules.has_return)]
+    return verdicts
 
 
-def nothing_left(question: str, left: Sequence[str] | None) -> Verdict:
-    if left is None:
-        return Verdict(question, None, "the deletion at the end could not be tried")
-    if left:
-        return Verdict(question, False, f"{len(left)} left, such as: {left[0]}", tuple(left[:MOST_NAMED]))
-    return Verdict(question, True, "everything was deleted")
+def nothing_left(left: Sequence[str]) -> Verdict:
+    """``left`` has a sentence on each resource that its owner could not delete at the end."""
+    if seen := [sentence for sentence in left if NOT_LISTED not in sentence]:
+        return Verdict(NOTHING_LEFT, False, f"{len(seen)} left, such as: {seen[0]}", tuple(left[:MOST_NAMED]))
+    return Verdict(NOTHING_LEFT, None, left[0]) if left else Verdict(NOTHING_LEFT, True, "nothing is left")
 
 
 def _of_others(jobs: Sequence[Job], rules: JobRules) -> list[Verdict]:

@@ -2,6 +2,8 @@
 
 All are named ``fournines-drills`` and, except for the flavor, belong to the project ``drills``. They stay
 between drills. Every step looks for its resource first, so an interrupted run is completed by the next.
+
+On a cloud that Fournines did not build, they have the run's tag as their name, and no administrator is used.
 """
 
 from __future__ import annotations
@@ -14,6 +16,7 @@ from collections.abc import AsyncIterator, Callable
 from dataclasses import replace
 from pathlib import Path
 
+from fournines.drills.clients.jobs.removal import remove_tagged
 from fournines.drills.clients.openstack import POLL_S, ApiError, Resource, Session
 from fournines.drills.model.tenant import FixtureRequest, TenantSettings
 
@@ -27,8 +30,10 @@ SSH_PORT = 22
 class Fixture:
     """``tenant`` is the drills' user. ``admin`` only manages the flavor and looks up a user's instance."""
 
-    def __init__(self, tenant: Session, admin: Session, progress: Callable[[str], None]) -> None:
+    def __init__(self, tenant: Session, admin: Session, progress: Callable[[str], None],
+                 name: str = NAME) -> None:
         self._tenant, self._admin, self._progress = tenant, admin, progress
+        self._name = name
 
     async def prepare(self, desired: FixtureRequest) -> TenantSettings:
         """The IDs, the floating IP and the volume's device. Raises ``ApiError`` or httpx.HTTPError."""
@@ -42,7 +47,7 @@ class Fixture:
         elif desired.small_flavor:
             found = replace(found, flavor_id=await self._flavor(desired))
         if desired.instance:
-            external = await self._router(found.network_id)
+            external = await self._router(found.network_id, desired.external_network)
             server = await self._server(found, desired.public_key)
             found = replace(found, server_id=server, address=await self._floating_ip(server, external))
             await self._await_ssh(found.address)   # a guest that is still booting may miss a new disk
@@ -52,24 +57,9 @@ class Fixture:
 
     async def remove(self) -> None:
         """Delete everything that ``prepare`` creates."""
-        api = self._tenant
-        for server in (await api.get("compute", "/servers", name=f"^{NAME}"))["servers"]:
-            await self._delete_server(server["id"])
-        for volume in await self._volumes():
-            await api.wait_for("volume", "volume", volume["id"], "available", CREATE_S)
-            await self._delete("volume", "volumes", volume)
-        for address in (await api.get("network", "/floatingips", description=NAME))["floatingips"]:
-            await self._delete("network", "floatingips", address)
-        for router in await self._named("network", "routers"):
-            for port in await self._interfaces(router):
-                await api.request("PUT", "network", f"/routers/{router['id']}/remove_router_interface",
-                                  {"port_id": port["id"]})
-            await self._delete("network", "routers", router)
-        for service, kind in (("network", "networks"), ("network", "security-groups"), ("image", "images")):
-            for resource in await self._named(service, kind):
-                await self._delete(service, kind, resource)
-        for name in await self._keypairs():
-            await api.delete("compute", f"/os-keypairs/{name}")
+        self._progress(f"deleting what is named {NAME}")
+        if left := await remove_tagged(self._tenant, NAME, within_s=CREATE_S):
+            raise ApiError("; ".join(left))
         for flavor in await self._flavors(NAME):
             self._progress("deleting the drills' flavor")
             await self._admin.delete("compute", f"/flavors/{flavor['id']}")
@@ -83,7 +73,7 @@ class Fixture:
         await self._tenant.wait_for("compute", "server", server, "deleted", CREATE_S)
 
     async def _named(self, service: str, kind: str) -> list[Resource]:
-        listed: list[Resource] = (await self._tenant.get(service, f"/{kind}", name=NAME))[_key(kind)]
+        listed: list[Resource] = (await self._tenant.get(service, f"/{kind}", name=self._name))[_key(kind)]
         return listed
 
     async def _ensure(self, kind: str, **attributes: object) -> Resource:
@@ -92,13 +82,14 @@ class Fixture:
             return existing[0]
         self._progress(f"creating the drills' {kind}")
         created: Resource = (await self._tenant.request(
-            "POST", "network", f"/{kind}s", {_key(kind): {"name": NAME, **attributes}}))[_key(kind)]
+            "POST", "network", f"/{kind}s", {_key(kind): {"name": self._name, **attributes}}))[_key(kind)]
         return created
 
     async def _id_of(self, server: str) -> str:
         """The ID of a user's instance."""
         async def listed(**query: str) -> list[Resource]:
-            found = await self._admin.get("compute", "/servers/detail", all_tenants="1", **query)
+            projects = {} if self._admin is self._tenant else {"all_tenants": "1"}
+            found = await self._admin.get("compute", "/servers/detail", **projects, **query)
             return [each for each in found["servers"] if server in (each["id"], each["name"])]
 
         servers = await listed(uuid=server) or await listed(name=server)
@@ -122,7 +113,7 @@ class Fixture:
             images = ((await api.get("image", "/images", name=desired.image))["images"]
                       or (await api.get("image", "/images", id=desired.image))["images"])
             if len(images) != 1:
-                raise ApiError(f"the project drills sees {len(images)} images named {desired.image}: make "
+                raise ApiError(f"the project sees {len(images)} images named {desired.image}: make "
                                "one public, and give its ID to --image")
             return str(images[0]["id"])
         for image in await self._named("image", "images"):
@@ -131,7 +122,7 @@ class Fixture:
             await self._delete("image", "images", image)   # an interrupted upload
         self._progress("uploading the guest image")
         image = await api.request("POST", "image", "/images",
-                                  {"name": NAME, "disk_format": "raw", "container_format": "bare"})
+                                  {"name": self._name, "disk_format": "raw", "container_format": "bare"})
         await api.upload(image["id"], _chunks(Path(desired.image_file)))
         return str(image["id"])
 
@@ -140,13 +131,13 @@ class Fixture:
         return [flavor for flavor in listed if name in (flavor["id"], flavor["name"])]
 
     async def _flavor(self, desired: FixtureRequest) -> str:
-        if existing := await self._flavors(desired.flavor or NAME):
+        if existing := await self._flavors(desired.flavor or self._name):
             return str(existing[0]["id"])
         if desired.flavor:
-            raise ApiError(f"the project drills sees no flavor {desired.flavor}: see `openstack flavor list`")
+            raise ApiError(f"the project sees no flavor {desired.flavor}: see `openstack flavor list`")
         self._progress("creating the drills' flavor")
         created = await self._admin.request("POST", "compute", "/flavors",
-                                            {"flavor": {"name": NAME, **FLAVOR}})
+                                            {"flavor": {"name": self._name, **FLAVOR}})
         return str(created["flavor"]["id"])
 
     async def _network(self) -> str:
@@ -158,10 +149,15 @@ class Fixture:
         ports = (await self._tenant.get("network", "/ports", device_id=router["id"]))["ports"]
         return [port for port in ports if port["device_owner"] != "network:router_gateway"]
 
-    async def _router(self, network: str) -> str:
+    async def _router(self, network: str, named: str) -> str:
         """Connect the network to an external one, and return the ID of that."""
         api = self._tenant
         external = (await api.get("network", "/networks", **{"router:external": "true"}))["networks"]
+        if named:
+            external = [network for network in external if named in (network["id"], network["name"])]
+            if not external:
+                raise ApiError(f"there is no external network {named}: see `openstack network list "
+                               "--external`")
         if not external:
             raise ApiError("the cloud has no external network: pass --skip floating-ip --skip volume")
         outside = min(external, key=lambda each: (each["name"] != "public", each["name"]))
@@ -185,13 +181,13 @@ class Fixture:
 
     async def _keypairs(self) -> list[str]:
         listed = (await self._tenant.get("compute", "/os-keypairs"))["keypairs"]
-        return [each["keypair"]["name"] for each in listed if each["keypair"]["name"].startswith(NAME)]
+        return [each["keypair"]["name"] for each in listed if each["keypair"]["name"].startswith(self._name)]
 
     async def _server(self, template: TenantSettings, public_key: str) -> str:
         """A running instance. One that has failed, or has another key or image, is replaced."""
         api = self._tenant
-        keypair = f"{NAME}-{hashlib.sha256(public_key.encode()).hexdigest()[:12]}"
-        for server in (await api.get("compute", "/servers/detail", name=f"^{NAME}$"))["servers"]:
+        keypair = f"{self._name}-{hashlib.sha256(public_key.encode()).hexdigest()[:12]}"
+        for server in (await api.get("compute", "/servers/detail", name=f"^{self._name}$"))["servers"]:
             fits = server["key_name"] == keypair and server["image"]["id"] == template.image_id
             if not fits or server["status"] not in ("ACTIVE", "SHUTOFF"):
                 await self._delete_server(server["id"])
@@ -206,19 +202,19 @@ class Fixture:
                               {"keypair": {"name": keypair, "public_key": public_key}})
         groups = [{"name": await self._security_group()}]
         self._progress("creating the drills' server")
-        return await create_server(api, NAME, template, key_name=keypair, security_groups=groups)
+        return await create_server(api, self._name, template, key_name=keypair, security_groups=groups)
 
     async def _floating_ip(self, server: str, external: str) -> str:
         api = self._tenant
         port = (await api.get("network", "/ports", device_id=server))["ports"][0]["id"]
-        for found in (await api.get("network", "/floatingips", description=NAME))["floatingips"]:
+        for found in (await api.get("network", "/floatingips", description=self._name))["floatingips"]:
             if found["port_id"] != port:
                 await api.request("PUT", "network", f"/floatingips/{found['id']}",
                                   {"floatingip": {"port_id": port}})
             return str(found["floating_ip_address"])
         self._progress("creating the drills' floating IP")
         created = await api.request("POST", "network", "/floatingips", {
-            "floatingip": {"floating_network_id": external, "port_id": port, "description": NAME}})
+            "floatingip": {"floating_network_id": external, "port_id": port, "description": self._name}})
         return str(created["floatingip"]["floating_ip_address"])
 
     async def _await_ssh(self, address: str) -> None:
@@ -236,7 +232,8 @@ class Fixture:
         raise ApiError(f"{address} accepted no SSH connection within {CREATE_S:g} s")
 
     async def _volumes(self) -> list[Resource]:
-        listed: list[Resource] = (await self._tenant.get("volume", "/volumes/detail", name=NAME))["volumes"]
+        response = await self._tenant.get("volume", "/volumes/detail", name=self._name)
+        listed: list[Resource] = response["volumes"]
         return listed
 
     async def _volume(self, server: str) -> str:
@@ -250,7 +247,7 @@ class Fixture:
         if volume is None:
             self._progress("creating the drills' volume")
             volume = (await api.request("POST", "volume", "/volumes",
-                                        {"volume": {"name": NAME, "size": 1}}))["volume"]
+                                        {"volume": {"name": self._name, "size": 1}}))["volume"]
         path = f"/servers/{server}/os-volume_attachments"
         attached = [each for each in (await api.get("compute", path))["volumeAttachments"]
                     if each["volumeId"] == volume["id"]]

@@ -29,8 +29,10 @@ async def run_fixture(prefix: Sequence[str], tenant: KeystoneSettings, admin: Ke
     asked = {"tenant": asdict(tenant), "admin": asdict(admin), "request": asdict(request)}
     answer = await _ask(prefix, asked, progress)
     if "error" in answer:
+        hint = "without --image and --server, no instance is needed" if request.tag else \
+            "check the cloud with 'fournines verify', then try again"
         raise DrillError(f"cannot {'delete' if request.remove else 'prepare'} the drills' resources: "
-                         f"{answer['error']}", hint="check the cloud with 'fournines verify', then try again")
+                         f"{answer['error']}", hint=hint)
     return TenantSettings(**answer["result"])
 
 
@@ -75,7 +77,7 @@ def _emit(**event: object) -> None:
 async def _main(line: str) -> None:
     import httpx  # slow to import, and the runner does not need it
 
-    from fournines.drills.clients.fixture import Fixture
+    from fournines.drills.clients.fixture import NAME, Fixture
     from fournines.drills.clients.jobs.removal import remove_tagged
     from fournines.drills.clients.openstack import ApiError, Session, describe
 
@@ -86,10 +88,10 @@ async def _main(line: str) -> None:
         if "tag" in asked:
             _emit(result=await remove_tagged(tenant, asked["tag"], within_s=REMOVAL_S))
             return
-        admin = Session(KeystoneSettings(**asked["admin"]))
-        stack.push_async_callback(admin.close)
-        fixture = Fixture(tenant, admin, lambda message: _emit(progress=message))
         request, settings = FixtureRequest(**asked["request"]), TenantSettings()
+        admin = tenant if request.tag else Session(KeystoneSettings(**asked["admin"]))
+        stack.push_async_callback(admin.close)
+        fixture = Fixture(tenant, admin, lambda message: _emit(progress=message), request.tag or NAME)
         try:
             if request.remove:
                 await fixture.remove()

@@ -17,6 +17,7 @@ from __future__ import annotations
 
 import json
 import os
+import sys
 from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
 from types import TracebackType
@@ -76,12 +77,14 @@ class HistoryWriter:
 
 def read(path: Path) -> History:
     """The history in a file. Raises ValueError if a complete line is not an event."""
-    return from_events(_events(path.read_bytes()))
+    with path.open("rb") as lines:
+        return from_events(_events(lines))
 
 
-def _events(data: bytes) -> Iterator[Event]:
-    lines = data.split(b"\n")
-    for number, line in enumerate(lines[:-1], 1):   # the rest is empty or an incomplete line
+def _events(lines: Iterable[bytes]) -> Iterator[Event]:
+    for number, line in enumerate(lines, 1):
+        if not line.endswith(b"\n"):
+            return   # its writer was killed
         try:
             event = json.loads(line)
         except ValueError:
@@ -131,7 +134,8 @@ def _operation(event: Event) -> Operation:
     ended = event["event"] != "invoke"
     outcome = Outcome(str(event["event"])) if ended else Outcome.UNKNOWN
     return Operation(
-        path=str(event["path"]), op=str(event["op"]), number=int(_number(event["key"])),
+        path=sys.intern(str(event["path"])), op=sys.intern(str(event["op"])),
+        number=int(_number(event["key"])),
         value=str(event["value"]), intended_s=_number(event["t_intended"]),
         sent_s=_maybe(event.get("t_sent")), done_s=_maybe(event.get("t_done")), outcome=outcome,
         error=str(event.get("error", "")) if ended else "never ended", result=str(event.get("result", "")))

@@ -26,7 +26,6 @@ _VERSIONS = {"network": "/v2.0", "image": "/v2", "load-balancer": "/v2", "dns": 
 _KEEPALIVE = ((socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1), (socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, 10),
               (socket.IPPROTO_TCP, socket.TCP_KEEPINTVL, 5))
 """So that a request to a lost controller ends soon after its address has moved."""
-_NOVA_VERSION = {"OpenStack-API-Version": "compute 2.60"}
 
 
 class ApiError(Exception):
@@ -38,15 +37,17 @@ class ApiError(Exception):
 
 
 class Session:
-    """Requests as one user in one project, to the catalog's internal endpoints.
+    """Requests as one user in one project, to the account's endpoints or the catalog's internal ones.
 
     For ``connect_again_s``, a request is repeated if no connection could be made, so that nothing was sent.
     """
 
     def __init__(self, keystone: KeystoneSettings, connect_again_s: float = 0.0) -> None:
         self._keystone, self._connect_again_s = keystone, connect_again_s
-        transport = httpx.AsyncHTTPTransport(verify=trust.context(keystone.ca), socket_options=_KEEPALIVE)
-        self.web = httpx.AsyncClient(timeout=TIMEOUT, trust_env=False, transport=transport)
+        tls = trust.of_account(keystone)
+        direct = None if keystone.proxied else httpx.AsyncHTTPTransport(verify=tls, socket_options=_KEEPALIVE)
+        self.web = httpx.AsyncClient(timeout=TIMEOUT, trust_env=keystone.proxied, verify=tls,
+                                     transport=direct)
         self._token = self._project = ""
         self._endpoints: dict[str, str] = {}
 
@@ -55,9 +56,14 @@ class Session:
         response = await authenticate(self.web, self._keystone)
         self._token = response.headers["X-Subject-Token"]
         self._project = response.json()["token"].get("project", {}).get("id", "")
-        self._endpoints = {service["type"]: endpoint["url"].rstrip("/")
-                           for service in response.json()["token"].get("catalog", ())
-                           for endpoint in service["endpoints"] if endpoint["interface"] == "internal"}
+        if self._keystone.endpoints is not None:
+            self._endpoints = dict(self._keystone.endpoints)
+            return
+        for service in response.json()["token"].get("catalog", ()):
+            for endpoint in service["endpoints"]:
+                if endpoint["interface"] == "internal":
+                    version = _VERSIONS.get(service["type"], "")
+                    self._endpoints[service["type"]] = endpoint["url"].rstrip("/") + version
 
     async def project(self) -> str:
         """The project's ID."""
@@ -75,12 +81,15 @@ class Session:
         """``service`` is a type in the catalog, or ``volume``."""
         for kind in _TYPES.get(service, (service,)):
             if kind in self._endpoints:
-                return f"{self._endpoints[kind]}{_VERSIONS.get(service, '')}{path}"
+                return f"{self._endpoints[kind]}{path}"
         raise ApiError(f"Keystone's catalog has no {service} service")
 
     def headers(self, service: str) -> dict[str, str]:
         """The token, and Nova's microversion."""
-        return {"X-Auth-Token": self._token, **(_NOVA_VERSION if service == "compute" else {})}
+        headers = {"X-Auth-Token": self._token}
+        if service == "compute" and self._keystone.compute_version:
+            headers["OpenStack-API-Version"] = f"compute {self._keystone.compute_version}"
+        return headers
 
     async def request(self, method: str, service: str, path: str, body: object = None,
                       query: Mapping[str, str] | None = None) -> Resource:

@@ -32,6 +32,7 @@ from fournines.drills.model.settings import ClientSettings, from_data
 START_RETRY_S = 1.0
 AHEAD_OF_THE_CLUSTER = -15   # niceness: a starved client would measure its own delay
 OUTPUT_BUFFER = 1 << 20      # 30 s of events, so that a slow runner does not block the clients
+MOST_SETTINGS = 1 << 24      # bytes; they may have a whole bundle of certificates
 LAST_PROBES_S = 15.0      # for the last probes; longer than any client's timeouts together
 FINISH_TIMEOUT_S = 240.0
 NO_TASKS: Mapping[Workload, asyncio.Event] = {}
@@ -154,7 +155,7 @@ def _raise_priority() -> None:
 
 async def listen() -> tuple[ClientSettings, asyncio.StreamReader]:
     """The settings, and a reader for the rest of the input."""
-    reader = asyncio.StreamReader()
+    reader = asyncio.StreamReader(limit=MOST_SETTINGS)
     loop = asyncio.get_running_loop()
     await loop.connect_read_pipe(lambda: asyncio.StreamReaderProtocol(reader), sys.stdin)
     return from_data(json.loads(await reader.readline())), reader

@@ -22,16 +22,19 @@ READY_TIMEOUT_S = 120.0
 STOP_TIMEOUT_S = 270.0    # longer than the clients' own limits together
 KILL_GRACE_S = 2.0
 POLL_S, TELL_EVERY_S = 0.5, 30.0
+NOT_READY_HINT = "a drill needs a working cluster: see 'fournines verify'"
 RECENT_S = 20.0   # a path that is still starting reports an error more often than this
 
 
 class ClientProcess:
     """The running client process. Its events are appended to ``record`` as they arrive."""
 
-    def __init__(self, process: Process, record: HistoryWriter, log: Path) -> None:
+    def __init__(self, process: Process, record: HistoryWriter, log: Path,
+                 on_event: Callable[[Event], None] | None = None) -> None:
         if process.stdin is None or process.stdout is None:
             raise ValueError("the process must have been started with pipes")
         self._process, self._record, self._log = process, record, log
+        self._on_event = on_event
         self._stdin, self._stdout = process.stdin, process.stdout
         self._ready, self._finished = asyncio.Event(), asyncio.Event()
         self._waiting: dict[str, str] = {}
@@ -56,6 +59,8 @@ class ClientProcess:
     def hear(self, event: Event) -> None:
         """Take one event, from the process or from a client path that the runner drives itself."""
         path = str(event.get("path"))
+        if self._on_event is not None:
+            self._on_event(event)
         match event:
             case {"event": "ready"}:
                 self._ready.set()
@@ -120,7 +125,7 @@ class ClientProcess:
                 told_s = time.monotonic()
             await asyncio.sleep(POLL_S)
 
-    async def ready(self, timeout_s: float = READY_TIMEOUT_S) -> None:
+    async def ready(self, timeout_s: float = READY_TIMEOUT_S, hint: str = NOT_READY_HINT) -> None:
         """Wait until every path has started. Raises ``DrillError`` with the errors of those that have not."""
         events = (self._ready, *self._others_ready)
 
@@ -138,8 +143,7 @@ class ClientProcess:
             said = "; ".join(f"{path}: {error}" for path, error in self._waiting.items()
                              if self._failed_s[path] > time.monotonic() - RECENT_S)
             said = said or self._log_tail()
-            raise DrillError(f"the clients cannot start: {said}",
-                             hint="a drill needs a working cluster: see 'fournines verify'")
+            raise DrillError(f"the clients cannot start: {said}", hint=hint)
 
     async def stop(self) -> bool:
         """Let pending requests end and queues drain. False if that did not complete."""
@@ -170,7 +174,8 @@ class ClientProcess:
 
 @asynccontextmanager
 async def client_process(prefix: Sequence[str], settings: ClientSettings, record: HistoryWriter,
-                         log: Path) -> AsyncIterator[ClientProcess]:
+                         log: Path,
+                         on_event: Callable[[Event], None] | None = None) -> AsyncIterator[ClientProcess]:
     """Run the client process in this context. It has its own session, so that only the runner gets Ctrl-C."""
     command = [*prefix, sys.executable, "-m", "fournines.drills.clients"]
     with log.open("wb") as errors:
@@ -179,7 +184,7 @@ async def client_process(prefix: Sequence[str], settings: ClientSettings, record
                 *command, stdin=PIPE, stdout=PIPE, stderr=errors, start_new_session=True)
         except OSError as problem:
             raise DrillError(f"the clients cannot be started: {command[0]}: {problem.strerror}") from None
-    clients = ClientProcess(process, record, log)
+    clients = ClientProcess(process, record, log, on_event)
     try:
         if process.stdin is not None:
             process.stdin.write(settings.to_line())

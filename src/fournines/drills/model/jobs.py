@@ -14,6 +14,8 @@ OVERDUE_S = 60.0
 PAUSE_JOBS, RESUME_JOBS = "pause jobs", "resume jobs"
 """The runner's commands to the client process."""
 INTACT = "same"
+NOT_LISTED = "cannot be listed"
+"""In a sentence on what a run has left: it is unknown whether anything is."""
 
 
 class JobKind(StrEnum):

@@ -137,6 +137,19 @@ class KeystoneSettings:
     fallback_user: str = ""
     """The user that logs in if Keystone refuses ``user``."""
     fallback_password: str = field(default="", repr=False)
+    auth: Mapping[str, object] | None = field(default=None, repr=False)
+    """The ``auth`` object of a login, instead of the user, the password and the project."""
+    endpoints: Mapping[str, str] | None = None
+    """Each service's URL with its version, by service type. None for the catalog's internal endpoints."""
+    compute_version: str = "2.60"
+    """Nova's microversion. Empty for none."""
+    insecure: bool = False
+    """Whether certificates are accepted without verification."""
+    certificate_file: str = ""
+    key_file: str = ""
+    """With ``certificate_file``: what the clients present to the servers, if anything."""
+    proxied: bool = False
+    """Whether requests follow the environment's proxy settings."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -171,6 +184,10 @@ class ClientSettings:
     dashboard: str = ""
     """The one of ``listings`` that takes a browser's session instead of a token."""
     jobs: JobSettings | None = None
+    shares_project: bool = False
+    """Whether the project has other users. Uploads then have the run's tag, and only a few are kept."""
+    uploads: bool = True
+    """Whether images are uploaded to ``glance_url``, and not only listed."""
 
     def to_line(self) -> bytes:
         """One line of JSON. It contains passwords, so write it only to a pipe."""

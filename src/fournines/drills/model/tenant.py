@@ -6,6 +6,8 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from pathlib import Path
 
+SECTORS = 8192   # the first 4 MiB of the instance's volume
+
 
 class TenantPath(StrEnum):
     """The client paths that only a cloud with compute nodes has, by their names in ``--skip``."""
@@ -59,6 +61,10 @@ class FixtureRequest:
     """Delete the drills' resources instead."""
     small_flavor: bool = False
     """A flavor, even without ``template``."""
+    tag: str = ""
+    """The name of resources that serve one run only. Empty for those that stay between drills."""
+    external_network: str = ""
+    """The name or ID of the network for the floating IP. Empty for ``public``, or else the first."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,3 +90,7 @@ class TenantSettings:
     """The instance at ``address``."""
     restarts: bool = False
     """Whether the fault restarts it, so that no connection to it survives."""
+    sectors: int = SECTORS
+    """How many sectors at the start of ``device`` may be written, one for each write."""
+    ping: bool = True
+    """False if this user may not send ICMP."""

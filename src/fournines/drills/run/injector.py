@@ -107,15 +107,11 @@ class Injector:
 
     async def watch(self) -> float:
         """Inject nothing: run the drill's command, if any, and wait. Returns the time of the end."""
-        began_s, during = time.monotonic(), self.drill.during
-        self.tell(f"running: {during}" if during else f"watching the clients for {self.drill.observe_s:g} s")
-        if during:
-            self.during_status = await command.run_command(during, None)   # no fault waits for its end
-        await asyncio.sleep(began_s + self.drill.observe_s - time.monotonic())
+        began_s = time.monotonic()
+        self.during_status = await command.watch(self.drill, self.tell)
         ended_s = time.monotonic()
-        self.injections.append(Injection(f"run {during}" if during else "watch", "end",
-                                         self.env.cluster.name,
-                                         began_s, ended_s))
+        self.injections.append(Injection(command.describe(self.drill), "end", self.env.cluster.name, began_s,
+                                         ended_s))
         return ended_s
 
     def _wherever_it_went(self, undos: Sequence[Intervention]) -> tuple[Intervention, ...]:

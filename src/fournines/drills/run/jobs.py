@@ -106,7 +106,8 @@ class JobWaits:
         """Describes the running jobs that are not stuck. A step's time counts from ``from_s`` at most."""
         stuck_before_s = time.monotonic() - self._settings.settle_s
         return [f"{job.name} to {job.doing}" for job in jobs
-                if job.ended_s is None and max(job.step_began_s, from_s) > stuck_before_s]
+                if job.ended_s is None and job.kind not in self.left_out
+                and max(job.step_began_s, from_s) > stuck_before_s]
 
     async def _wait(self, pending: Callable[[], Sequence[str]], until_s: float = float("inf")) -> None:
         told_s = time.monotonic()

@@ -17,15 +17,13 @@ from fournines.drills.analysis.result import Result
 from fournines.drills.checkers.bank import BankState
 from fournines.drills.checkers.instances import Sighting
 from fournines.drills.clients.endpoints import is_cloud, is_one
-from fournines.drills.clients.fixture_process import run_removal
 from fournines.drills.clients.history import HistoryWriter
-from fournines.drills.clients.process import ClientProcess, client_process
+from fournines.drills.clients.process import ClientProcess
 from fournines.drills.faults.effects import Observation
 from fournines.drills.model.drill import SILENCING, Drill, Fault, Target
 from fournines.drills.model.extent import Extent
 from fournines.drills.model.groups import DATABASE
-from fournines.drills.model.jobs import tag_of
-from fournines.drills.model.schedule import Timeline, Window
+from fournines.drills.model.schedule import Window
 from fournines.drills.model.settings import SERVER, TRANSFER
 from fournines.drills.observe import instance_hosts
 from fournines.drills.observe.environment import Environment, Health
@@ -43,6 +41,7 @@ from fournines.drills.observe.liveness import Work, no_work
 from fournines.drills.observe.readback import bank_state_everywhere, drop, rows_everywhere
 from fournines.drills.observe.sampling import START_TIMEOUT_S, Sampling, sampling
 from fournines.drills.run import actions
+from fournines.drills.run.client_run import ClientRun, run_name
 from fournines.drills.run.convergence import confirm, converge
 from fournines.drills.run.injector import Injector
 from fournines.drills.run.jobs import JobWaits
@@ -52,8 +51,7 @@ from fournines.drills.run.retarget import redirected, target_of
 from fournines.drills.run.signals import terminated_is_cancelled
 from fournines.drills.run.targets import Targets, computes
 from fournines.drills.run.tenant import rpc_calls
-from fournines.drills.store.reevaluate import reevaluate
-from fournines.drills.store.writer import OBSERVED, SPEC, TIMELINE, VERDICT, RunFolder
+from fournines.drills.store.writer import OBSERVED, SPEC, TIMELINE, RunFolder
 from fournines.errors import DrillError, GateTimeout, Refused
 
 BEFORE = "before.json"      # in a run's folder
@@ -101,18 +99,17 @@ class _Baseline:
     began_s: float
 
 
-class _Run:
+class _Run(ClientRun):
     """The state of one run."""
 
     def __init__(self, drill: Drill, env: Environment, folder: RunFolder, progress: Progress, named: str,
                  seed: int) -> None:
-        self._drill, self._env, self._folder, self._tell = drill, env, folder, progress
+        super().__init__(folder, replace(env.clients(run_name(folder)), jobs=env.jobs), env.client_prefix,
+                         progress)
+        self._drill, self._env = drill, env
         self._fault, self._named, self._seed = drill.fault, named, seed
         self._addresses = [str(vip.address) for vip in env.cluster.vips.values()]
-        self._stamp = folder.name.split("-")[0].lower()
-        self._injector = Injector(env, drill, folder, progress, self._stamp)
-        self._settings = replace(env.clients(f"run_{self._stamp}_{time.monotonic_ns():x}"), jobs=env.jobs)
-        self._jobs: JobWaits | None = None
+        self._injector = Injector(env, drill, folder, progress, folder.stamp)
         self._violated = False
         self._sightings: list[Sighting] = []
         self._patience = CLOUD_PATIENCE if is_cloud(env.cluster) else 1
@@ -132,21 +129,11 @@ class _Run:
                                      else self._experiment)(cpu_load)
             finally:
                 await self._remove_resources()
-        result = reevaluate(self._folder.path)
-        self._folder.write(VERDICT, result.as_data())
+        result = self._evaluate()
         if result.verdict.truth is not True:
             self._tell("saving the nodes' journals")
             await keep_journals(self._env.nodes, self._folder, time.monotonic() - began_s)
         return result
-
-    async def _remove_resources(self) -> tuple[str, ...] | None:
-        """Delete what the jobs have left, once. Returns what remains, or None if that is unknown."""
-        keystone = self._env.clients(self._settings.run).keystone   # an operation may have changed it
-        if self._jobs is None or keystone is None:
-            return None
-        left = await run_removal(self._env.client_prefix, keystone, tag_of(self._settings.run), self._tell)
-        self._jobs = None
-        return left
 
     @contextmanager
     def _unknown_if_starved(self, cpu_load: Sequence[Reading]) -> Iterator[None]:
@@ -197,22 +184,15 @@ class _Run:
         """Record everything in the run's folder. Returns the start of the baseline."""
         # Other nodes hold no VIP and belong to no quorum, and there may be hundreds of them.
         voters = {node.name: self._env.transports[node.name] for node in self._env.cluster.voters}
-        with HistoryWriter(self._folder.history) as asked, HistoryWriter(self._folder.samples) as seen:
+        with HistoryWriter(self._folder.samples) as seen:
             async with sampling(voters, self._addresses, seen,
                                 self._env.majorities, self._env.mounts) as samples:
                 silent = await samples.first_of_each(START_TIMEOUT_S)
                 if silent:
                     raise DrillError(f"no samples from {', '.join(silent)}",
                                      hint="a drill must be able to sample every controller")
-                async with (client_process(self._env.client_prefix, self._settings, asked,
-                                           self._folder.clients_log) as clients,
-                            rpc_calls(self._env, clients)):
-                    if self._settings.jobs is not None:
-                        self._jobs = JobWaits(self._settings.jobs, clients, self._tell)
-                    self._tell("waiting until every client path is served")
-                    await clients.ready()
-                    if self._jobs is not None:
-                        await self._jobs.first_round()
+                async with self._clients() as clients, rpc_calls(self._env, clients):
+                    await self._await_service(clients)
                     if self._drill.injects:
                         return await self._inject_and_recover(samples, clients, cpu_load)
                     return await self._watch_and_recover(samples, clients, cpu_load)
@@ -284,10 +264,7 @@ class _Run:
         if self._jobs is not None:
             await self._drain_jobs(self._jobs, len(targets))
         await asyncio.sleep(max(healed_s, converged.missing_s or healed_s) + SETTLE_S - time.monotonic())
-        timeline = Timeline(began_s, injected_s, healed_s, time.monotonic())
-        self._tell("stopping the clients and reading back their writes")
-        finished = await clients.stop()
-        left = await self._remove_resources()
+        timeline, finished = await self._stop(clients, began_s, injected_s, healed_s)
         converged = await confirm(self._env, converged, self._folder, healed_s, self._drill.converge_s,
                                   self._tell)
         if converged.timed_out and is_saturated(cpu_load, Window(healed_s, time.monotonic())):
@@ -306,7 +283,8 @@ class _Run:
         self._folder.write(OBSERVED, Observed(
             targets, effect, converged.truth, converged.because, finished, converged.redundancy(timeline),
             rows, bank, before.traces, traces_after, told.steps, tuple(cpu_load),
-            told.actions, self._injector.during_status, tuple(self._sightings), left).as_data(), indent=None)
+            told.actions, self._injector.during_status, tuple(self._sightings),
+            self._left).as_data(), indent=None)
         return began_s
 
     @property

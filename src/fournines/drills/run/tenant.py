@@ -58,7 +58,7 @@ def chosen_paths(options: TenantOptions, cluster: Cluster, *, in_lab: bool,
                           hint="leave out --server, --ssh-key, --ssh-user, --volume-device, --image, "
                                "--flavor and --skip")
         return frozenset()
-    _check(options)
+    check_options(options)
     paths = set(TenantPath) - options.skip
     if "cinder" not in getattr(cluster.layers.get("api"), "services", ()) and not options.server:
         paths.discard(TenantPath.VOLUME)
@@ -72,7 +72,8 @@ def chosen_paths(options: TenantOptions, cluster: Cluster, *, in_lab: bool,
     return frozenset(paths)
 
 
-def _check(options: TenantOptions) -> None:
+def check_options(options: TenantOptions) -> None:
+    """Raises ``Refused`` for options that do not fit together."""
     if options.server and options.ssh_key is None:
         raise Refused("--server needs --ssh-key", hint="give the private key that logs in to the server")
     if not options.server and (options.ssh_key or options.volume_device):
@@ -83,15 +84,15 @@ def _check(options: TenantOptions) -> None:
     if options.image and not options.server and not options.ssh_user and _ON_INSTANCE - options.skip:
         raise Refused("--image needs --ssh-user", hint="give the image's default user, such as debian")
     if options.ssh_key is not None:
-        _keys(options.ssh_key)
+        read_keys(options.ssh_key)
 
 
-def _keys(path: Path) -> tuple[str, str]:
-    """The private and the public key in a file."""
+def read_keys(path: Path | None) -> tuple[str, str]:
+    """The private and the public key in a file. Without a file, a new pair."""
     import asyncssh  # slow to import
 
     try:
-        key = asyncssh.read_private_key(path)
+        key = asyncssh.read_private_key(path) if path else asyncssh.generate_private_key("ssh-ed25519")
     except (OSError, asyncssh.KeyImportError) as problem:
         reason = problem.strerror if isinstance(problem, OSError) else problem
         raise Refused(f"cannot use the SSH key {path}: {reason}",
@@ -101,11 +102,9 @@ def _keys(path: Path) -> tuple[str, str]:
 
 def _own_keys(state: Path) -> tuple[str, str]:
     """The key pair of the drills' instance, created on first use."""
-    import asyncssh
-
     if not (state / KEY_FILE).exists():
-        write_durably(state / KEY_FILE, asyncssh.generate_private_key("ssh-ed25519").export_private_key())
-    return _keys(state / KEY_FILE)
+        write_durably(state / KEY_FILE, read_keys(None)[0].encode())
+    return read_keys(state / KEY_FILE)
 
 
 def preparing(paths: frozenset[TenantPath], options: TenantOptions, prefix: Sequence[str],
@@ -117,7 +116,9 @@ def preparing(paths: frozenset[TenantPath], options: TenantOptions, prefix: Sequ
     template = own or TenantPath.SERVER in paths
 
     async def prepare(progress: Progress) -> TenantSettings:
-        private, public = _own_keys(state) if own else _keys(options.ssh_key) if options.ssh_key else ("", "")
+        private, public = "", ""
+        if own or options.ssh_key:
+            private, public = _own_keys(state) if own else read_keys(options.ssh_key)
         file = await asyncio.to_thread(guest_image) if template and not options.image else ""
         found = await run_fixture(prefix, *accounts, FixtureRequest(
             template, own, TenantPath.VOLUME in paths, options.server, options.image, str(file),

@@ -7,6 +7,7 @@ labs, whose nodes share one clock.
 from __future__ import annotations
 
 import json
+import os
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
@@ -19,6 +20,7 @@ from fournines.drills.checkers.owners import SILENCE_S, Sample
 from fournines.drills.clients import history
 from fournines.drills.model.json_fields import number, object_, objects
 from fournines.drills.model.operation import History
+from fournines.drills.model.outside import Mark
 from fournines.drills.model.schedule import Injection, Timeline
 from fournines.drills.observe.sampling import Offset, Sampling, Session
 from fournines.drills.store.writer import SPEC, TIMELINE, UNDO, VERDICT, RunFolder
@@ -53,6 +55,8 @@ class Record:
     sampling: Sampling
     notes: tuple[str, ...] = ()
     """Remarks on anything unusual in the folder."""
+    marks: tuple[Mark, ...] = ()
+    """The moments that the operator labelled."""
 
     @property
     def elsewhere(self) -> dict[str, Mapping[str, tuple[Sample, ...]]]:
@@ -75,6 +79,7 @@ class Recorded:
     """Each node's samples of the service VIP."""
     elsewhere: Mapping[str, Mapping[str, tuple[Sample, ...]]]
     notes: tuple[str, ...] = ()
+    marks: tuple[Mark, ...] = ()
 
     @property
     def name(self) -> str:
@@ -87,7 +92,8 @@ def read_run(path: Path) -> Recorded:
     result = read_result(path)
     record = read_record(path, result.target)
     return Recorded(path, record.spec, result, record.timeline, record.injections, record.history,
-                    record.sampling.samples(record.spec.address), record.elsewhere, record.notes)
+                    record.sampling.samples(record.spec.address), record.elsewhere, record.notes,
+                    record.marks)
 
 
 def read_result(path: Path) -> Result:
@@ -115,7 +121,8 @@ def read_record(path: Path, target: str) -> Record:
     if not injections:
         injections = (_the_first(spec, target, timeline),)
         notes += [ONLY_FIRST] if spec.several else []
-    return Record(spec, timeline, injections, asked, sampling, tuple(notes))
+    marks = read_values(path / TIMELINE, _marks) if recorded else ()
+    return Record(spec, timeline, injections, asked, sampling, tuple(notes), marks)
 
 
 def read_values(path: Path, parse: Callable[[Mapping[str, object]], Value], missing: str = "") -> Value:
@@ -131,9 +138,13 @@ def read_values(path: Path, parse: Callable[[Mapping[str, object]], Value], miss
         raise DrillError(f"{path} cannot be used: {problem}", hint=ANOTHER_RUN) from None
 
 
-def _bytes(path: Path, missing: str = "") -> bytes:
+def _bytes(path: Path, missing: str = "", *, last: int = 0) -> bytes:
+    """All of a file, or its ``last`` bytes."""
     try:
-        return path.read_bytes()
+        with path.open("rb") as file:
+            if last:
+                file.seek(max(0, os.fstat(file.fileno()).st_size - last))
+            return file.read()
     except FileNotFoundError:
         raise DrillError(f"{path} is missing{missing and ': '}{missing}", hint=ANOTHER_RUN) from None
     except OSError as problem:
@@ -142,11 +153,11 @@ def _bytes(path: Path, missing: str = "") -> bytes:
 
 
 def _is_torn(path: Path) -> bool:
-    return not _bytes(path).endswith(b"\n")
+    return _bytes(path, last=1) not in (b"\n", b"")
 
 
 def _history(path: Path) -> History:
-    _bytes(path)
+    _bytes(path, last=1)
     try:
         found = history.read(path)
     except KeyError as problem:
@@ -187,6 +198,11 @@ def _times(data: Mapping[str, object]) -> tuple[Timeline, Clocks, tuple[Injectio
                             number(item, "undone_s"))
                   for item in (objects(data, "deeds") if "deeds" in data else ())]
     return timeline, clocks, tuple(injections)
+
+
+def _marks(data: Mapping[str, object]) -> tuple[Mark, ...]:
+    marks = objects(data, "marks") if "marks" in data else []
+    return tuple(Mark(number(mark, "at_s"), str(mark["label"])) for mark in marks)
 
 
 def _the_first(spec: Spec, target: str, timeline: Timeline) -> Injection:

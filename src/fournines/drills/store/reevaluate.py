@@ -13,7 +13,7 @@ from itertools import repeat, takewhile
 from pathlib import Path
 
 from fournines.cluster.timers.waits import give_up_s
-from fournines.drills.analysis.disturbances import of_faults
+from fournines.drills.analysis.disturbances import of_faults, seen_from_outside
 from fournines.drills.analysis.evaluate import HEALTHY_AGAIN, NOT_KEPT, evaluate
 from fournines.drills.analysis.evidence import Evidence
 from fournines.drills.analysis.expectation import Seen, parse
@@ -23,13 +23,14 @@ from fournines.drills.analysis.prediction import derivation_of, predicted_for
 from fournines.drills.analysis.result import Result, Row
 from fournines.drills.analysis.spec import drill_from_data
 from fournines.drills.checkers.gaps import measure
-from fournines.drills.checkers.jobs import JobRow, JobRules, job_rows, job_verdicts
+from fournines.drills.checkers.jobs import JobRow, JobRules, job_rows, job_verdicts, nothing_left
 from fournines.drills.checkers.majorities import View
 from fournines.drills.faults.effects import Observation
 from fournines.drills.model.drill import SILENCING, Drill, Target
 from fournines.drills.model.extent import Extent
 from fournines.drills.model.groups import DATABASE
 from fournines.drills.model.json_fields import Data, objects
+from fournines.drills.model.outside import RAN_TO_ITS_END
 from fournines.drills.model.redundancy import Redundancy
 from fournines.drills.model.schedule import Window
 from fournines.drills.model.settings import IMAGES, OBJECTS, SQL_BANK, allowed_s, in_time_s
@@ -73,12 +74,12 @@ def _evaluated(path: Path, observed: Observed, *, complete: bool) -> Result:
                 evidence.targets if evidence.silences else (),
                 [item for item in verdicts if item.question.startswith((SQL_BANK, IMAGES, OBJECTS))],
                 {name: record.sampling.samples(address) for name, address in _vips(record).items()})
-    jobs: tuple[JobRow, ...] = ()
-    if record.spec.settle_s is not None:
-        disturbances = of_faults(evidence, record.injections, target_s, observed.redundancy)
-        rules = JobRules(record.timeline, record.spec.settle_s, disturbances, has_return=drill.injects)
-        verdicts += job_verdicts(record.history.jobs, rules, observed.left)
-        jobs = job_rows(record.history.jobs, rules)
+    of_jobs, jobs = _jobs(record, evidence, observed)
+    verdicts += of_jobs
+    if observed.left is not None:
+        verdicts.append(replace(nothing_left(observed.left), on_return=drill.injects))
+    if observed.interrupted:
+        verdicts.append(Verdict(RAN_TO_ITS_END, None, "a signal ended it early"))
     if observed.during_status is not None:
         when = " during the fault" if drill.injects else ""
         verdicts.append(Verdict(f"`{drill.during}` succeeds{when}", observed.during_status == 0,
@@ -86,7 +87,22 @@ def _evaluated(path: Path, observed: Observed, *, complete: bool) -> Result:
     verdicts += _expected(record.spec.expect, verdicts[0], seen)
     return Result(drill.name, evidence.target, target_s, merge(drill.name, verdicts), tuple(verdicts),
                   tuple(rows), path, tuple(findings), observed.redundancy, observed.steps,
-                  happened(drill, observed.targets), jobs)
+                  happened(drill, observed.targets), jobs, observed.left_out)
+
+
+def _jobs(record: Record, evidence: Evidence, observed: Observed) -> tuple[list[Verdict], tuple[JobRow, ...]]:
+    """The checks of the jobs, and their table."""
+    spec = record.spec
+    jobs = [job for job in record.history.jobs if f"{job.kind} job" not in observed.left_out]
+    if spec.settle_s is None or (spec.outside and not jobs):
+        return [], ()
+    target_s = spec.cluster.recovery.recover_within_s
+    if spec.outside:
+        disturbances = seen_from_outside(evidence, record.marks, target_s, spec.slow_s)
+    else:
+        disturbances = of_faults(evidence, record.injections, target_s, observed.redundancy)
+    rules = JobRules(record.timeline, spec.settle_s, disturbances, has_return=evidence.injected)
+    return job_verdicts(jobs, rules), job_rows(jobs, rules)
 
 
 def _too_long(record: Record, rows: Sequence[Row], slow_s: float) -> list[tuple[str, Window]]:
@@ -151,7 +167,7 @@ def _evidence(record: Record, drill: Drill, observed: Observed, said_meanwhile: 
         actions=observed.actions, orders=spec.orders,
         controllers=[node.name for node in spec.cluster.controllers], complete=complete,
         cpu_load=observed.cpu_load, injected=drill.injects,
-        instance_within_s=drill.instance_within_s, sightings=observed.sightings)
+        instance_within_s=drill.instance_within_s, sightings=observed.sightings, outside=bool(spec.outside))
 
 
 def _silent_until_s(record: Record, healed_s: float, *, blocks: bool) -> float:

@@ -9,6 +9,8 @@
     console-NODE    the end of the target's console
     journal-NODE    the daemons' journals, unless the verdict is kept
     clients.log     the client process's stderr
+    command.log     the output of ``drill observe``'s command, if it ran in a terminal
+    created.json    where ``drill observe`` may still have resources
     verdict.json    the result, which ``drill judge`` can compute again from the files above
     report.html     the report
     undo.json       the undo, while the fault is present
@@ -57,6 +59,15 @@ class RunFolder:
     @property
     def name(self) -> str:
         return self.path.name
+
+    @property
+    def stamp(self) -> str:
+        """Its time, in lower case."""
+        return self.name.split("-")[0].lower()
+
+    @property
+    def command_log(self) -> Path:
+        return self.path / "command.log"
 
     @property
     def history(self) -> Path:

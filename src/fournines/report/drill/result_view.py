@@ -16,8 +16,9 @@ from rich.text import Text
 from fournines.cluster.timers.timer import shown as shown_duration
 from fournines.drills.analysis.result import FAULT, RETURN, Result, Row
 from fournines.drills.catalog import plain_name
-from fournines.drills.checkers.jobs import JobRow
+from fournines.drills.checkers.jobs import NOTHING_LEFT, JobRow
 from fournines.drills.model.drill import Drill
+from fournines.drills.model.outside import OBSERVE
 from fournines.drills.model.settings import CONNECTION, TASKS
 from fournines.drills.model.verdict import Verdict
 from fournines.drills.observe.pacemaker_log import shown
@@ -33,7 +34,7 @@ _WIDTH = 80   # columns
 _UNLIMITED = 1000
 _MOST_REASONS = 4   # of each result
 _NO_BREAK = "\N{NO-BREAK SPACE}"
-_WITHOUT_A_ROW = (*TASKS, f"{CONNECTION} stays", "`", "jobs ")   # these checks are shown even if they pass
+_WITHOUT_A_ROW = (*TASKS, f"{CONNECTION} stays", "`", "jobs ", NOTHING_LEFT)   # shown even if they pass
 
 
 def show_drills(console: Console, drills: Iterable[Drill]) -> None:
@@ -93,6 +94,8 @@ def show_result(console: Console, result: Result) -> None:
             console.print(_wrapped(reason, width, "  "))
     for what, where in _warnings(result.findings).items():
         console.print(line((_wrapped(f"{what}: {'; '.join(where)}" if where else what, width), DOUBTFUL)))
+    if result.left_out:
+        console.print(line((_wrapped(f"left out: {'; '.join(result.left_out)}", width), QUIET)))
     console.print(f"run folder: {result.folder}", soft_wrap=True)
 
 
@@ -141,7 +144,7 @@ def _show_steps(console: Console, result: Result) -> None:
 def _paths(result: Result) -> Table:
     table = Table(box=None, header_style=QUIET, padding=(0, 2, 0, 0), pad_edge=False)
     gaps = ("longest gap", FAULT, "on return", RETURN) if result.results else \
-        ("longest gap", "on return", "verdict")
+        ("longest gap", "afterwards" if result.drill == OBSERVE else "on return", "verdict")
     for column in ("client path", *gaps, "failed", "lost"):
         table.add_column(column, overflow="fold")
     for row in result.rows:

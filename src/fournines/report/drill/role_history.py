@@ -39,6 +39,8 @@ def singletons(run: Recorded) -> tuple[Singleton, ...]:
     """The service VIP, every other VIP and volume that a node held, and the writer if inserts name their
     server.
     """
+    if run.spec.outside:
+        return ()
     found = [_sampled(run, what, samples)
              for what, samples in {run.spec.address: run.samples, **run.elsewhere}.items()]
     writer = _writer(run)

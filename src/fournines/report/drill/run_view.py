@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from collections import Counter
 from collections.abc import Mapping
-from dataclasses import asdict, dataclass, replace
+from dataclasses import asdict, dataclass, field, replace
 
 from fournines.cluster.timers import Row as TimerRow
 from fournines.cluster.timers import explain
@@ -16,6 +16,7 @@ from fournines.drills.analysis.result import Row, results_as_data, results_of
 from fournines.drills.checkers.gaps import Gap, gaps, of_fault, of_return
 from fournines.drills.checkers.jobs import JobRow
 from fournines.drills.model.operation import Outcome
+from fournines.drills.model.outside import Mark
 from fournines.drills.model.redundancy import Redundancy
 from fournines.drills.model.schedule import Injection
 from fournines.drills.model.settings import in_time_s
@@ -120,6 +121,11 @@ class RunView:
     findings: tuple[Finding, ...] = ()
     """Warnings that do not affect the verdict."""
     jobs: tuple[JobRow, ...] = ()
+    outside: bool = False
+    """Whether the run had only a tenant's credentials."""
+    left_out: Mapping[str, str] = field(default_factory=dict)
+    marks: tuple[Mark, ...] = ()
+    """In seconds from the end of the baseline."""
 
     @property
     def results(self) -> dict[str, Verdict]:
@@ -181,14 +187,17 @@ def run_view(run: Recorded) -> RunView:
         singletons=singletons(run),
         timers=_timers(run, derivation), no_derivation=derivation.because,
         untested=untested(run, derivation.predicted), notes=run.notes, redundancy=run.result.redundancy,
-        steps=run.result.steps, findings=run.result.findings, jobs=run.result.jobs)
+        steps=run.result.steps, findings=run.result.findings, jobs=run.result.jobs,
+        outside=bool(run.spec.outside), left_out=run.result.left_out,
+        marks=tuple(replace(mark, at_s=mark.at_s - zero_s) for mark in run.marks))
 
 
 def _path(run: Recorded, row: Row, predicted: PredictedGap | None) -> PathView:
     operations = run.history.of(row.path)
     found = gaps(operations, in_time_s(row.path, run.spec.slow_s), run.timeline)
     broken, healing = of_fault(found, run.timeline), of_return(found, run.timeline)
-    shown_gaps = tuple(_gap(gap, run, on_return=gap not in broken)
+    of_the_fault = set(broken)
+    shown_gaps = tuple(_gap(gap, run, on_return=gap not in of_the_fault)
                        for gap in dict.fromkeys((*broken, *healing)))
     later = [item for item in operations if item.intended_s < run.timeline.ended_s
              and (item.done_s is None or item.done_s >= run.timeline.injected_s)]

@@ -28,7 +28,7 @@ LANES = {"failed": 0, "unknown": 9, "slow": 18}
 LANE_HEIGHT = 7
 MOST_TICKS = 7
 NEAR_PERCENT = 2.0            # closer labels would overlap
-_STEPS_S = (1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1200, 1800, 3600)
+_STEPS_S = (1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1200, 1800, 3600, 7200, 14400)
 
 
 @dataclass(frozen=True, slots=True)
@@ -109,12 +109,15 @@ def _events(axis: Axis, view: RunView) -> tuple[Mark, ...]:
     moments = view.moments
     end = ((moments.healthy_s, "the cluster is healthy again") if moments.healthy_s is not None
            else (moments.ended_s, "the drill stops waiting; the cluster did not become healthy"))
+    if view.outside:
+        end = (moments.ended_s, "the clients stop")
     found: list[Mark] = []
-    happened = [*((injection.injected_s, f"{injection.what}, {injection.target}")
+    happened = [*((mark.at_s, mark.label) for mark in view.marks),
+                *((injection.injected_s, f"{injection.what}, {injection.target}")
                   for injection in view.injections),
                 *((injection.undone_s, f"{injection.undo}, {injection.target}")
                   for injection in view.injections)]
-    for moment_s, what in (*sorted(happened), end):
+    for moment_s, what in sorted((*happened, end)) if view.outside else (*sorted(happened), end):
         at, text = axis.percent(moment_s), f"{moment_s:.1f} s: {what}"
         if found and at - found[-1].at < NEAR_PERCENT:
             found[-1] = Mark(found[-1].at, f"{found[-1].text}; {text}")
@@ -170,10 +173,13 @@ def _line(kind: str, y: int) -> str:
 
 def _bars(kind: str, places: Sequence[tuple[float, int]]) -> str:
     """A bar for each request's latency, and a tick in a lane above it if the request was not good."""
-    bars = "".join(f"M{x:g} {HEIGHT}V{y}" for x, y in places)
+    highest: dict[float, int] = {}   # a long run has many requests at one position
+    for x, y in places:
+        highest[x] = min(y, highest.get(x, y))
+    bars = "".join(f"M{x:g} {HEIGHT}V{y}" for x, y in highest.items())
     drawn = f'<path class="{kind}" d="{bars}"/>'
     if kind in LANES:
-        ticks = "".join(f"M{x:g} {LANES[kind]}v{LANE_HEIGHT}" for x, _ in places)
+        ticks = "".join(f"M{x:g} {LANES[kind]}v{LANE_HEIGHT}" for x in highest)
         drawn += f'<path class="{kind} lane" d="{ticks}"/>'
     return drawn
 

@@ -12,7 +12,7 @@ import httpx
 from fournines.drills.clients.jobs import qcow2, removal, resources
 from fournines.drills.clients.jobs.resources import Collection, Ref, ref_of
 from fournines.drills.clients.jobs.steps import Steps
-from fournines.drills.clients.openstack import ApiError
+from fournines.drills.clients.openstack import ApiError, Resource, Session
 from fournines.drills.model.jobs import JobKind
 
 VOLUME_GIB = 1
@@ -61,19 +61,22 @@ class Shared:
         return self._network
 
     async def flavor(self, steps: Steps) -> str:
-        """The named flavor, or the smallest with a disk. Nova lets only administrators boot without one."""
         if not self._flavor_id:
             steps.begin("find a flavor")
-            flavors = (await steps.api.get("compute", "/flavors/detail"))["flavors"]
-            if self._flavor:
-                fitting = [flavor for flavor in flavors if self._flavor in (flavor["id"], flavor["name"])]
-            else:
-                fitting = [flavor for flavor in flavors if flavor["disk"]]
-            if not fitting:
-                raise ApiError(f"the project sees no flavor {self._flavor or 'with a disk'}")
-            smallest = min(fitting, key=lambda flavor: (flavor["ram"], flavor["vcpus"], flavor["disk"]))
-            self._flavor_id = str(smallest["id"])
+            self._flavor_id = str((await find_flavor(steps.api, self._flavor))["id"])
         return self._flavor_id
+
+
+async def find_flavor(api: Session, named: str) -> Resource:
+    """The named flavor, or the smallest with a disk. Nova lets only administrators boot without one."""
+    flavors: list[Resource] = (await api.get("compute", "/flavors/detail"))["flavors"]
+    if named:
+        fitting = [flavor for flavor in flavors if named in (flavor["id"], flavor["name"])]
+    else:
+        fitting = [flavor for flavor in flavors if flavor["disk"]]
+    if not fitting:
+        raise ApiError(f"the project sees no flavor {named or 'with a disk'}")
+    return min(fitting, key=lambda flavor: (flavor["ram"], flavor["vcpus"], flavor["disk"]))
 
 
 async def _uploaded(steps: Steps, name: str, data: bytes) -> Ref:

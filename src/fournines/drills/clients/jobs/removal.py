@@ -14,10 +14,12 @@ import httpx
 from fournines.drills.clients.jobs import resources
 from fournines.drills.clients.jobs.resources import GONE, Collection, Ref, ref_of, swift_listing, tagged
 from fournines.drills.clients.openstack import POLL_S, ApiError, Session, describe
+from fournines.drills.model.jobs import NOT_LISTED
 
 IN_ORDER = (resources.STACKS, resources.LOAD_BALANCERS, resources.ZONES, resources.SECRETS,
             resources.CONTAINERS, resources.SERVERS, resources.BACKUPS, resources.SNAPSHOTS,
-            resources.VOLUMES, resources.IMAGES, resources.ROUTERS, resources.PORTS, resources.NETWORKS)
+            resources.VOLUMES, resources.IMAGES, resources.FLOATING_IPS, resources.ROUTERS, resources.PORTS,
+            resources.NETWORKS, resources.SECURITY_GROUPS, resources.KEYPAIRS)
 """A resource comes before those that it uses. A network takes its subnets along."""
 SLOW_AFTER_S, SLOW_POLL_S = 30.0, 10.0   # what is still there by then may be stuck for long
 
@@ -41,16 +43,19 @@ async def remove_tagged(api: Session, tag: str, collections: Sequence[Collection
 
 async def _delete_once(api: Session, tag: str, collections: Sequence[Collection]) -> list[str]:
     """Ask for the deletion of every resource. Returns those that were there."""
+    try:
+        offered = [collection for collection in collections if await api.has(collection.service)]
+    except httpx.HTTPError as problem:
+        return [f"the resources {NOT_LISTED}: {describe(problem)}"]
     left = []
-    for collection in sorted(collections, key=IN_ORDER.index):
+    for collection in sorted(offered, key=IN_ORDER.index):
         try:
-            if not await api.has(collection.service):
-                continue
             listed = [resource async for resource in tagged(api, collection, tag)]
         except (ApiError, httpx.HTTPError) as problem:
-            if not (isinstance(problem, ApiError) and problem.status == httpx.codes.FORBIDDEN):
-                left.append(f"the {collection.name}s cannot be listed: {describe(problem)}")
-            continue   # a user without a role for the service has created nothing there
+            # Nothing was created where the user has no role, or the service lacks an extension.
+            if not (isinstance(problem, ApiError) and problem.status in (403, 404)):
+                left.append(f"the {collection.name}s {NOT_LISTED}: {describe(problem)}")
+            continue
         for resource in listed:
             ref = ref_of(collection, resource)
             if ref.status(resource) not in GONE and await _was_there(api, ref):

@@ -28,7 +28,7 @@ class Collection:
 
     @property
     def list_key(self) -> str:
-        return self.path.rpartition("/")[2].replace("-", "_")
+        return self.path.rpartition("/")[2].removeprefix("os-").replace("-", "_")
 
 
 SERVERS = Collection("server", "compute", "/servers", "server", "/detail")
@@ -40,6 +40,11 @@ NETWORKS = Collection("network", "network", "/networks", "network", owner_filter
 SUBNETS = Collection("subnet", "network", "/subnets", "subnet", owner_filter="project_id")
 PORTS = Collection("port", "network", "/ports", "port", owner_filter="project_id")
 ROUTERS = Collection("router", "network", "/routers", "router", owner_filter="project_id")
+FLOATING_IPS = Collection("floating IP", "network", "/floatingips", "floatingip", name_field="description",
+                          owner_filter="project_id")
+SECURITY_GROUPS = Collection("security group", "network", "/security-groups", "security_group",
+                             owner_filter="project_id")
+KEYPAIRS = Collection("keypair", "compute", "/os-keypairs", "keypair")
 STACKS = Collection("stack", "orchestration", "/stacks", "stack", status_field="stack_status",
                     name_field="stack_name")
 LOAD_BALANCERS = Collection("load balancer", "load-balancer", "/lbaas/loadbalancers", "loadbalancer",
@@ -71,8 +76,8 @@ class Ref:
 
 def ref_of(collection: Collection, resource: Resource) -> Ref:
     """From a listing's entry or the response to a creation."""
-    if collection is CONTAINERS:
-        return Ref(collection, resource["name"], f"/{quote(resource['name'], safe='')}")
+    if collection in (CONTAINERS, KEYPAIRS):
+        return Ref(collection, resource["name"], f"{collection.path}/{quote(resource['name'], safe='')}")
     identity = str(resource.get("id") or resource["secret_ref"].rpartition("/")[2])
     if collection is STACKS:   # Heat redirects a path without the name
         return Ref(collection, identity, f"/stacks/{resource['stack_name']}/{identity}")
@@ -94,7 +99,8 @@ async def tagged(api: Session, collection: Collection, tag: str) -> AsyncIterato
     query = {collection.owner_filter: await api.project()} if collection.owner_filter else {}
     while True:
         page = await api.request("GET", collection.service, collection.path + collection.listing, query=query)
-        for resource in page[collection.list_key]:
+        for entry in page[collection.list_key]:
+            resource = entry["keypair"] if collection is KEYPAIRS else entry
             if is_tagged(resource.get(collection.name_field), tag):
                 yield resource
         following = _next_page(page, collection)

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import asyncio
+import contextlib
 import time
 from collections.abc import Mapping
 from dataclasses import replace
+from datetime import datetime
 
 import httpx
 
@@ -15,13 +18,64 @@ from fournines.drills.model.operation import Outcome
 from fournines.drills.model.settings import KeystoneSettings
 
 HTTP_TIMEOUT = httpx.Timeout(REPLY_TIMEOUT_S, connect=CONNECT_TIMEOUT_S)
+RENEW_AGAIN_S = 10.0   # between two attempts to renew a token
+_NO_LIMIT = httpx.Limits(max_connections=None, max_keepalive_connections=20)
 
 
 def client(ca: str = "") -> httpx.AsyncClient:
     """A client without a connection limit. It ignores the environment's proxy settings."""
     return httpx.AsyncClient(timeout=HTTP_TIMEOUT, trust_env=False, follow_redirects=False,
-                             verify=trust.context(ca),
-                             limits=httpx.Limits(max_connections=None, max_keepalive_connections=20))
+                             verify=trust.context(ca), limits=_NO_LIMIT)
+
+
+def client_of(keystone: KeystoneSettings) -> httpx.AsyncClient:
+    """The same with the account's TLS and proxy settings."""
+    return httpx.AsyncClient(timeout=HTTP_TIMEOUT, trust_env=keystone.proxied, follow_redirects=False,
+                             verify=trust.of_account(keystone), limits=_NO_LIMIT)
+
+
+class Token:
+    """A token that is renewed in the background after half its life, so that no probe waits for a login."""
+
+    def __init__(self) -> None:
+        self._value = ""
+        self._login: tuple[httpx.AsyncClient, KeystoneSettings] | None = None
+        self._renew_at_s = float("inf")
+        self._renewal: asyncio.Task[None] | None = None
+
+    async def log_in(self, web: httpx.AsyncClient, keystone: KeystoneSettings) -> httpx.Response:
+        """Keystone's response. Raises httpx.HTTPError."""
+        response = await authenticate(web, keystone)
+        self._value, self._login = response.headers["X-Subject-Token"], (web, keystone)
+        self._renew_at_s = time.monotonic() + _life_s(response) / 2
+        return response
+
+    @property
+    def value(self) -> str:
+        if time.monotonic() >= self._renew_at_s:
+            self._renew_at_s = time.monotonic() + RENEW_AGAIN_S
+            self._renewal = asyncio.create_task(self._renew())
+        return self._value
+
+    def refused(self, reply: Reply, status: int = httpx.codes.UNAUTHORIZED) -> None:
+        """Renew it soon if a service has refused it, as after the loss of Keystone's keys."""
+        if reply.error == f"status {status:d}":
+            self._renew_at_s = min(self._renew_at_s, time.monotonic() + 1.0)
+
+    async def _renew(self) -> None:
+        assert self._login is not None
+        with contextlib.suppress(httpx.HTTPError, RuntimeError):   # the latter if the client was closed
+            await self.log_in(*self._login)
+
+
+def _life_s(login: httpx.Response) -> float:
+    """By Keystone's clock. An hour if the response does not say."""
+    try:
+        token = login.json()["token"]
+        issued, expires = (datetime.fromisoformat(token[key]) for key in ("issued_at", "expires_at"))
+    except (ValueError, KeyError):
+        return 3600.0
+    return max(RENEW_AGAIN_S, (expires - issued).total_seconds())
 
 
 async def ask(web: httpx.AsyncClient, method: str, url: str, desired: int, *, body: object = None,
@@ -54,15 +108,21 @@ async def log_in(web: httpx.AsyncClient, keystone: KeystoneSettings) -> str:
 
 
 async def authenticate(web: httpx.AsyncClient, keystone: KeystoneSettings) -> httpx.Response:
-    """Keystone's response to a password login. Raises httpx.HTTPError."""
-    who = {"name": keystone.user, "domain": {"name": keystone.domain}, "password": keystone.password}
-    answer = await web.post(f"{keystone.url}/v3/auth/tokens", json={"auth": {
-        "identity": {"methods": ["password"], "password": {"user": who}}, "scope": scope(keystone)}})
+    """Keystone's response to a login with the account's credentials. Raises httpx.HTTPError."""
+    answer = await web.post(f"{keystone.url}/v3/auth/tokens", json={"auth": credentials(keystone)})
     if answer.status_code == httpx.codes.UNAUTHORIZED and keystone.fallback_user:
         return await authenticate(web, replace(keystone, user=keystone.fallback_user,
                                                password=keystone.fallback_password, fallback_user=""))
     answer.raise_for_status()
     return answer
+
+
+def credentials(keystone: KeystoneSettings) -> Mapping[str, object]:
+    """The ``auth`` object of a login."""
+    if keystone.auth is not None:
+        return keystone.auth
+    who = {"name": keystone.user, "domain": {"name": keystone.domain}, "password": keystone.password}
+    return {"identity": {"methods": ["password"], "password": {"user": who}}, "scope": scope(keystone)}
 
 
 def scope(keystone: KeystoneSettings) -> dict[str, object]:

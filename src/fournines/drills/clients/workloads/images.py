@@ -11,14 +11,16 @@ import contextlib
 import time
 from collections.abc import AsyncIterator
 from dataclasses import dataclass, field
+from urllib.parse import urlencode
 
 import httpx
 
 from fournines.drills.clients.outcomes import of_http_status
-from fournines.drills.clients.workloads.http import client, log_in, unanswered
+from fournines.drills.clients.workloads.http import Token, client, unanswered
 from fournines.drills.clients.workloads.stored_data import (
     AT_ONCE,
     PREFIX,
+    Retirement,
     content_of,
     final_state,
     read_at_once,
@@ -46,15 +48,20 @@ class ImageWorkload:
     period_s: float
     op: str = "upload"
     web: httpx.AsyncClient = field(default_factory=client)
-    _token: str = field(default="", repr=False)
+    _token: Token = field(default_factory=Token, repr=False)
     _values: list[str] = field(default_factory=list)
+    tag: str = ""
+    """In a shared project: the prefix of the names. No other image is touched, and only a few are kept."""
+    _retirement: Retirement = field(default_factory=Retirement)
 
     async def start(self) -> None:
         """Log in, and delete images left by killed or very long drills.
 
         The next drill continues if time runs out.
         """
-        self._token = await log_in(self.web, self.keystone)
+        await self._token.log_in(self.web, self.keystone)
+        if self.tag:
+            return
         left: dict[str, str] = {}
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(TIDY_S):
@@ -72,7 +79,8 @@ class ImageWorkload:
             made = await self._request("POST", "", json={
                 "name": self._name(value), "disk_format": "raw", "container_format": "bare"})
             if made.status_code != CREATED:
-                return _refused(made, CREATED, sent_s)
+                self._token.refused(reply := _refused(made, CREATED, sent_s))
+                return reply
             image = str(made.json()["id"])
             stored = await self._request("PUT", f"/{image}/file", content=content_of(self.run, value),
                                      headers={"Content-Type": "application/octet-stream"})
@@ -80,11 +88,14 @@ class ImageWorkload:
                 return _refused(stored, STORED, sent_s)
         except httpx.HTTPError as problem:
             return unanswered(problem, sent_s)
+        if self.tag:
+            self._retirement.start(self._values, self._retire)
         download = self._request("GET", f"/{image}/file")
         return await read_at_once(download, content_of(self.run, value), sent_s)
 
     async def finish(self) -> None:
         """Record the state of each upload, then delete the images."""
+        await self._retirement.finish()
         try:
             found = {image: name async for image, name in self._listed(self._name(""))}
         except (httpx.HTTPError, ValueError, KeyError):
@@ -96,12 +107,27 @@ class ImageWorkload:
                 ids = [] if found is None else [image for image, name in found.items()
                                                 if name == self._name(value)]
                 state = ImageState.UNREAD if found is None else await self._state(ids, value)
-                self.emit({"event": "image", "path": self.path, "value": value, "copies": len(ids),
-                           "state": state.value})
+                self._record(value, len(ids), state)
 
         await asyncio.gather(*map(check, self._values))
         await self._remove(found or {})
         await self.web.aclose()
+
+    async def _retire(self, value: str) -> bool:
+        """Record the final state of one upload and delete it. False if it could not be read."""
+        try:
+            found = {image: name async for image, name in self._listed(self._name(value), exactly=True)}
+        except (httpx.HTTPError, ValueError, KeyError):
+            return False
+        if (state := await self._state(list(found), value)) is ImageState.UNREAD:
+            return False
+        self._record(value, len(found), state)
+        await self._remove(found)
+        return True
+
+    def _record(self, value: str, copies: int, state: ImageState) -> None:
+        self.emit({"event": "image", "path": self.path, "value": value, "copies": copies,
+                   "state": state.value})
 
     async def _state(self, ids: list[str], value: str) -> ImageState:
         if not ids:
@@ -109,9 +135,9 @@ class ImageWorkload:
         # An image whose upload never finished has no data, and answers with the status of a stored one.
         return await final_state(self._request("GET", f"/{ids[0]}/file"), content_of(self.run, value), STORED)
 
-    async def _listed(self, prefix: str) -> AsyncIterator[tuple[str, str]]:
+    async def _listed(self, prefix: str, *, exactly: bool = False) -> AsyncIterator[tuple[str, str]]:
         """The ID and name of every image with that prefix. Raises httpx.HTTPError, KeyError or ValueError."""
-        page = "?limit=100&sort=created_at:desc"
+        page = f"?{urlencode({'name': prefix})}" if exactly else "?limit=100&sort=created_at:desc"
         while page:
             answer = await self._request("GET", page)
             answer.raise_for_status()
@@ -132,12 +158,12 @@ class ImageWorkload:
         await asyncio.gather(*map(remove, images))
 
     def _name(self, value: str) -> str:
-        return f"{PREFIX} {self.run} {value}"
+        return f"{self.tag}-upload-{value}" if self.tag else f"{PREFIX} {self.run} {value}"
 
     async def _request(self, method: str, what: str, *, json: object = None, content: bytes | None = None,
                    headers: dict[str, str] | None = None) -> httpx.Response:
         return await self.web.request(method, f"{self.url}/v2/images{what}", json=json, content=content,
-                                       headers={"X-Auth-Token": self._token, **(headers or {})})
+                                       headers={"X-Auth-Token": self._token.value, **(headers or {})})
 
 
 def _refused(answer: httpx.Response, desired: int, sent_s: float) -> Reply:

@@ -19,13 +19,12 @@ from fournines.drills.model.tenant import TenantSettings
 LOGIN_S = 30.0        # an emulated guest on a busy host
 RESTARTED_S = 15.0    # TCP would notice a restarted instance only at its next retransmission
 READ_BACK_S = 120.0
-SECTORS = 8192        # the device's first 4 MiB, one sector for each write
 MARKER = "fournines-drill"
 READY = b"ready\n"
 
 _ECHO = "echo ready; while read -r value; do echo \"$value ok\"; done"
 # Direct I/O, so that the guest's page cache cannot hide a lost write. The last line proves a complete read.
-_READ = (f'{{ dd if="$1" bs=65536 count={SECTORS // 128} iflag=direct && echo && echo end; }} 2>/dev/null '
+_READ = ('{ dd if="$1" bs=65536 count="$3" iflag=direct && echo && echo end; } 2>/dev/null '
          "| tr -d '\\000'")
 # Refuses a device with other data. File systems, partition tables and LVM all begin in this area.
 _WRITE = f"""export LC_ALL=C
@@ -102,7 +101,8 @@ class VolumeWorkload:
     def __init__(self, tenant: TenantSettings, run: str, emit: Emit, path: str, period_s: float) -> None:
         self.path, self.period_s = path, period_s
         self._tenant, self._run, self._emit = tenant, run, emit
-        self._lines = LineService(partial(_serving, tenant, _as_root(_WRITE, tenant.device, run)),
+        self._arguments = (tenant.device, run, str(tenant.sectors // 128))   # the last is in blocks of 64 KiB
+        self._lines = LineService(partial(_serving, tenant, _as_root(_WRITE, *self._arguments)),
                                   REPLY_TIMEOUT_S, RESTARTED_S if tenant.restarts else 0.0)
         self._sector = 0
 
@@ -111,7 +111,7 @@ class VolumeWorkload:
 
     async def attempt(self, value: str) -> Reply:
         self._sector += 1
-        if self._sector >= SECTORS:
+        if self._sector >= self._tenant.sectors:
             return Reply(Outcome.FAIL, None, "the drill's area of the volume is full")
         return await self._lines.request(value, str(self._sector))
 
@@ -132,7 +132,7 @@ class VolumeWorkload:
         """Retries until one read is complete."""
         while True:
             with contextlib.suppress(OSError):
-                async with _ssh(self._tenant, _as_root(_READ, self._tenant.device)) as process:
+                async with _ssh(self._tenant, _as_root(_READ, *self._arguments)) as process:
                     lines = (await process.stdout.read()).decode(errors="replace").splitlines()
                     if lines[-1:] == ["end"]:
                         return lines

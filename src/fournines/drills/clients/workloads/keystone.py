@@ -1,7 +1,8 @@
 """Requests Keystone tokens through the VIP.
 
 Each probe exchanges one token for a new one. That uses Keystone, the database and the cache like a password
-login, without the 0.25 s of CPU for the password hash.
+login, without the 0.25 s of CPU for the password hash. Where Keystone allows no such exchange, as for
+application credentials, each probe is a login.
 """
 
 from __future__ import annotations
@@ -10,7 +11,7 @@ from dataclasses import dataclass, field
 
 import httpx
 
-from fournines.drills.clients.workloads.http import ask, client, log_in, scope
+from fournines.drills.clients.workloads.http import Token, ask, client, credentials
 from fournines.drills.clients.workloads.workload import Reply
 from fournines.drills.model.settings import KeystoneSettings
 
@@ -26,17 +27,25 @@ class KeystoneWorkload:
     period_s: float
     op: str = "token"
     web: httpx.AsyncClient = field(default_factory=client)
-    _token: str = field(default="", repr=False)
+    _token: Token = field(default_factory=Token, repr=False)
+    _exchanges: bool = True
 
     async def start(self) -> None:
-        """Log in once, by password."""
-        self._token = await log_in(self.web, self.settings)
+        """Log in. On a cloud that Fournines did not build, find out whether tokens may be exchanged."""
+        await self._token.log_in(self.web, self.settings)
+        if self.settings.auth is not None:
+            self._exchanges = "scope" in self.settings.auth
+            self._exchanges &= (await self.attempt("")).error not in ("status 401", "status 403")
 
     async def attempt(self, value: str) -> Reply:
         """See ``workload.Workload``."""
-        identity = {"methods": ["token"], "token": {"id": self._token}}
-        return await ask(self.web, "POST", f"{self.settings.url}/v3/auth/tokens", CREATED,
-                         body={"auth": {"identity": identity, "scope": scope(self.settings)}})
+        auth = credentials(self.settings)
+        if self._exchanges:
+            auth = {**auth, "identity": {"methods": ["token"], "token": {"id": self._token.value}}}
+        reply = await ask(self.web, "POST", f"{self.settings.url}/v3/auth/tokens", CREATED,
+                          body={"auth": auth})
+        self._token.refused(reply, httpx.codes.NOT_FOUND)   # Keystone's status for an invalid token here
+        return reply
 
     async def finish(self) -> None:
         """See ``workload.Workload``."""

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 
 import httpx
 
-from fournines.drills.clients.workloads.http import ask, authenticate, client
+from fournines.drills.clients.workloads.http import Token, ask, client
 from fournines.drills.clients.workloads.workload import Reply
 from fournines.drills.model.settings import KeystoneSettings
 
@@ -26,20 +26,21 @@ class ListingWorkload:
     period_s: float
     op: str = "list"
     web: httpx.AsyncClient = field(default_factory=client)
-    _token: str = field(default="", repr=False)
+    _token: Token = field(default_factory=Token, repr=False)
     headers: Mapping[str, str] = field(default_factory=dict)
 
     async def start(self) -> None:
-        """Log in once."""
-        answer = await authenticate(self.web, self.keystone)
-        self._token = answer.headers["X-Subject-Token"]
+        """Log in."""
+        answer = await self._token.log_in(self.web, self.keystone)
         if "{project}" in self.url:
             self.url = self.url.format(project=answer.json()["token"]["project"]["id"])
 
     async def attempt(self, value: str) -> Reply:
         """See ``workload.Workload``."""
-        headers = {**self.headers, "X-Auth-Token": self._token}
-        return await ask(self.web, "GET", self.url, DONE, headers=headers)
+        headers = {**self.headers, "X-Auth-Token": self._token.value}
+        reply = await ask(self.web, "GET", self.url, DONE, headers=headers)
+        self._token.refused(reply)
+        return reply
 
     async def finish(self) -> None:
         """See ``workload.Workload``."""

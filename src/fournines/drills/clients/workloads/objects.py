@@ -14,15 +14,17 @@ from urllib.parse import quote
 import httpx
 
 from fournines.drills.clients.outcomes import of_http_status
-from fournines.drills.clients.workloads.http import authenticate, client, unanswered
+from fournines.drills.clients.workloads.http import Token, client, unanswered
 from fournines.drills.clients.workloads.stored_data import (
     AT_ONCE,
     PREFIX,
+    Retirement,
     content_of,
     final_state,
     read_at_once,
 )
 from fournines.drills.clients.workloads.workload import Emit, Reply
+from fournines.drills.model.operation import ImageState
 from fournines.drills.model.settings import KeystoneSettings
 
 CREATED, NOT_FOUND = 201, 404
@@ -44,16 +46,18 @@ class ObjectWorkload:
     period_s: float
     op: str = "upload"
     web: httpx.AsyncClient = field(default_factory=client)
-    _token: str = field(default="", repr=False)
+    _token: Token = field(default_factory=Token, repr=False)
     _container: str = ""
     _values: list[str] = field(default_factory=list)
+    tag: str = ""
+    """In a shared project: the container's name. ``url`` is then the account's, and only a few are kept."""
+    _retirement: Retirement = field(default_factory=Retirement)
 
     async def start(self) -> None:
         """Log in, and create the container unless it exists."""
-        answer = await authenticate(self.web, self.keystone)
-        self._token = answer.headers["X-Subject-Token"]
-        self._container = f"{self.url}/v1/AUTH_{answer.json()['token']['project']['id']}/{PREFIX}"
-        (await self.web.put(self._container, headers={"X-Auth-Token": self._token})).raise_for_status()
+        project = (await self._token.log_in(self.web, self.keystone)).json()["token"]["project"]["id"]
+        self._container = f"{self.url}/{self.tag}" if self.tag else f"{self.url}/v1/AUTH_{project}/{PREFIX}"
+        (await self.web.put(self._container, headers={"X-Auth-Token": self._token.value})).raise_for_status()
 
     async def attempt(self, value: str) -> Reply:
         """The upload is acknowledged when two replicas are written. ``result`` describes the download."""
@@ -64,28 +68,47 @@ class ObjectWorkload:
         except httpx.HTTPError as problem:
             return unanswered(problem, sent_s)
         if stored.status_code != CREATED:
-            return Reply(of_http_status(stored.status_code, CREATED), sent_s, f"status {stored.status_code}")
+            reply = Reply(of_http_status(stored.status_code, CREATED), sent_s, f"status {stored.status_code}")
+            self._token.refused(reply)
+            return reply
+        if self.tag:
+            self._retirement.start(self._values, self._retire)
         return await read_at_once(self._request("GET", value), content_of(self.run, value), sent_s)
 
     async def finish(self) -> None:
         """Record the state of each upload, then delete the objects."""
+        await self._retirement.finish()
         gate = asyncio.Semaphore(AT_ONCE)
 
         async def check(value: str) -> None:
             async with gate:
-                state = await final_state(self._request("GET", value), content_of(self.run, value), NOT_FOUND)
-                self.emit({"event": "object", "path": self.path, "value": value, "state": state.value})
+                await self._check(value)
 
         async def remove(value: str) -> None:
             async with gate:
-                with contextlib.suppress(httpx.HTTPError):   # it expires
-                    await self._request("DELETE", value)
+                await self._remove(value)
 
         await asyncio.gather(*map(check, self._values))
         await asyncio.gather(*map(remove, self._values))
         await self.web.aclose()
 
+    async def _check(self, value: str) -> ImageState:
+        state = await final_state(self._request("GET", value), content_of(self.run, value), NOT_FOUND)
+        self.emit({"event": "object", "path": self.path, "value": value, "state": state.value})
+        return state
+
+    async def _remove(self, value: str) -> None:
+        with contextlib.suppress(httpx.HTTPError):   # it expires
+            await self._request("DELETE", value)
+
+    async def _retire(self, value: str) -> bool:
+        """Record the state of one upload and delete it. False if it could not be read."""
+        if await self._check(value) is ImageState.UNREAD:
+            return False
+        await self._remove(value)
+        return True
+
     async def _request(self, method: str, value: str, content: bytes | None = None) -> httpx.Response:
         expiry = {"X-Delete-After": str(EXPIRES_S)} if content else {}
         return await self.web.request(method, f"{self._container}/{quote(f'{self.run} {value}')}",
-                                      content=content, headers={"X-Auth-Token": self._token, **expiry})
+                                      content=content, headers={"X-Auth-Token": self._token.value, **expiry})

@@ -13,6 +13,7 @@ from fournines.drills.clients.workloads.arp import ArpWorkload
 from fournines.drills.clients.workloads.memcached import MemcachedWorkload
 from fournines.drills.clients.workloads.tcp import TcpWorkload
 from fournines.drills.clients.workloads.workload import Emit, Workload
+from fournines.drills.model.jobs import tag_of
 from fournines.drills.model.settings import (
     AMQP,
     ARP,
@@ -82,7 +83,7 @@ def _of_instance(tenant: TenantSettings, run: str, emit: Emit,
     from fournines.drills.clients.workloads.ping import PingWorkload
 
     found: list[Workload] = []
-    if tenant.floating_ip:
+    if tenant.floating_ip and tenant.ping:
         found.append(PingWorkload(tenant.address, PING, periods_s[PING]))
     if tenant.floating_ip and not tenant.restarts:
         found.append(ConnectionWorkload(tenant, CONNECTION, periods_s[CONNECTION]))
@@ -110,7 +111,7 @@ def _of_broker(amqp: AmqpSettings, emit: Emit, periods_s: Mapping[str, float]) -
 def _of_services(settings: ClientSettings, keystone: KeystoneSettings, emit: Emit,
                  periods_s: Mapping[str, float]) -> list[Workload]:
     from fournines.drills.clients.workloads.dashboard import DashboardWorkload
-    from fournines.drills.clients.workloads.http import client
+    from fournines.drills.clients.workloads.http import client_of
     from fournines.drills.clients.workloads.images import ImageWorkload
     from fournines.drills.clients.workloads.keystone import KeystoneWorkload
     from fournines.drills.clients.workloads.listing import ListingWorkload
@@ -118,17 +119,18 @@ def _of_services(settings: ClientSettings, keystone: KeystoneSettings, emit: Emi
 
     images = {GLANCE: f"{settings.glance_url}/v2/images?limit=1"} if settings.glance_url else {}
     found: list[Workload] = [KeystoneWorkload(keystone, KEYSTONE, periods_s[KEYSTONE],
-                                              web=client(keystone.ca))]
+                                              web=client_of(keystone))]
     found += [ListingWorkload(url, keystone, path, periods_s.get(path, LISTING_PERIOD_S),
-                              web=client(keystone.ca), headers=settings.listing_headers.get(path, {}))
+                              web=client_of(keystone), headers=settings.listing_headers.get(path, {}))
               for path, url in {**images, **settings.listings}.items() if path != settings.dashboard]
     if path := settings.dashboard:
         found.append(DashboardWorkload(settings.listings[path], keystone, path,
-                                       periods_s.get(path, LISTING_PERIOD_S), client(keystone.ca)))
-    if settings.glance_url:
+                                       periods_s.get(path, LISTING_PERIOD_S), client_of(keystone)))
+    tag = tag_of(settings.run) if settings.shares_project else ""
+    if settings.glance_url and settings.uploads:
         found.append(ImageWorkload(settings.glance_url, keystone, settings.run, emit, IMAGES,
-                                   periods_s[IMAGES], web=client(keystone.ca)))
+                                   periods_s[IMAGES], web=client_of(keystone), tag=tag))
     if settings.swift_url:
         found.append(ObjectWorkload(settings.swift_url, keystone, settings.run, emit, OBJECTS,
-                                    periods_s[OBJECTS], web=client(keystone.ca)))
+                                    periods_s[OBJECTS], web=client_of(keystone), tag=tag))
     return found

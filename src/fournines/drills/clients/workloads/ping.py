@@ -57,6 +57,15 @@ class PingWorkload:
                         return
 
 
+def may_ping() -> bool:
+    """Whether this user may send ICMP."""
+    try:
+        _open().close()
+    except PermissionError:
+        return False
+    return True
+
+
 def _open() -> socket.socket:
     """An unprivileged ICMP socket if ``ping_group_range`` allows one, else a raw socket."""
     try:

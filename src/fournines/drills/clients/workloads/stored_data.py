@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import asyncio
 import hashlib
-from collections.abc import Awaitable
+from collections.abc import Awaitable, Callable
 from dataclasses import replace
 
 import httpx
@@ -16,7 +17,30 @@ SIZE = 16 * 1024
 AT_ONCE = 4
 PREFIX = "fournines-drill"
 DOWNLOADED = 200
+KEPT = 24   # uploads in a shared project: two minutes' worth, so that a failover lies between write and check
 NOTHING_THERE = (204, 404)   # an image without data, or no image or object
+
+
+class Retirement:
+    """Checks and deletes the oldest uploads in the background, so that a long run holds only ``KEPT``."""
+
+    def __init__(self) -> None:
+        self._task: asyncio.Task[None] | None = None
+
+    def start(self, values: list[str], retire: Callable[[str], Awaitable[bool]]) -> None:
+        """``retire`` returns False if it could not read the upload, which then gets a later turn."""
+        async def oldest_first() -> None:
+            while len(values) > KEPT:
+                if not await retire(value := values.pop(0)):
+                    values.append(value)
+                    return
+
+        if self._task is None or self._task.done():
+            self._task = asyncio.create_task(oldest_first())
+
+    async def finish(self) -> None:
+        if self._task is not None:
+            await self._task
 
 
 def content_of(run: str, value: str) -> bytes:

@@ -17,7 +17,10 @@ from fournines.api import drilling
 from fournines.api.connection import Via
 from fournines.api.context import Opened, open_cluster
 from fournines.api.drilling import RUNS
-from fournines.cli.drill_jobs import JobClients, JobOption, JobPause, Jobs, Settle, job_options
+from fournines.cli.drill.jobs import JobClients, JobOption, JobPause, Jobs, Settle, job_options
+from fournines.cli.drill.observe import observe
+from fournines.cli.drill.shared import EXIT_CODES as EXIT_CODES
+from fournines.cli.drill.shared import CloudOption, RegionOption, RunsOption, print_result
 from fournines.cli.options import Json, MaybeFile, SshConfig, ViaOption, duration
 from fournines.drills.model.jobs import JobOptions
 from fournines.drills.model.tenant import TenantOptions, TenantPath
@@ -26,7 +29,6 @@ from fournines.errors import FourninesError, Interrupted, Refused
 app = typer.Typer(no_args_is_help=True, help="Inject a fault and measure what clients see.")
 
 MOST_TIMES = 1000
-EXIT_CODES = {True: 0, False: 1, None: 2}
 _TENANT = "On a cloud with compute nodes"
 
 
@@ -44,8 +46,6 @@ def who(incomplete: str) -> list[tuple[str, str]]:
     return [(str(word), meaning) for word, meaning in found if word.startswith(incomplete)]
 
 
-RunsOption: TypeAlias = Annotated[Path, typer.Option("--runs", metavar="DIR", file_okay=False,
-                                                     help="The directory for run folders.")]
 YesOption: TypeAlias = Annotated[bool, typer.Option(
     "--yes", help="Inject faults into real hosts without confirmation. A lab never needs it.")]
 OnOption: TypeAlias = Annotated[str, typer.Option(
@@ -160,14 +160,7 @@ def run(name: Annotated[str, typer.Argument(metavar="NAME", help="A drill from `
                                 runs=runs, confirm=yes or partial(_confirm, opened), via=via,
                                 ssh_config=ssh_config, on_notice=tell, during=during, tenant=tenant,
                                 jobs=chosen_jobs)
-    if as_json:
-        print(json.dumps(result.as_data(), indent=1))
-    else:
-        from fournines.report.console import screen
-        from fournines.report.drill.result_view import show_result
-
-        show_result(screen(), result)
-    return EXIT_CODES[result.verdict.truth]
+    return print_result(result, as_json)
 
 
 @app.command()
@@ -221,19 +214,45 @@ def at_random(count: Annotated[int, typer.Argument(metavar="N", min=1, max=MOST_
                    job_options(jobs, job, settle, job_pause, job_clients), as_json)
 
 
+app.command()(observe)
+
+
 @app.command()
-def cleanup(file: MaybeFile = None, via: ViaOption = Via.AUTO) -> int:
-    """Delete the instance, volume, network, image and flavor that drills have created in a cloud.
+def cleanup(file: MaybeFile = None, via: ViaOption = Via.AUTO, cloud: CloudOption = "",
+            region: RegionOption = "", runs: RunsOption = RUNS) -> int:
+    """Delete the OpenStack resources that drills have created.
 
-    They are named `fournines-drills`. The next drill creates them again. What the jobs of a killed drill have
-    left, named `fournines-drill-*`, is deleted too.
+    After a killed `drill observe`, it deletes what that run has left, as recorded in its folder. With
+    `--os-cloud`, it deletes everything in the project that is named `fournines-drill-*`, also of other runs.
 
-    Example: `fournines drill cleanup`
+    Otherwise it deletes a cluster's leftovers of jobs, and the instance, volume, network, image and flavor
+    that are named `fournines-drills`. The next drill creates them again.
+
+    Examples: `fournines drill cleanup` · `fournines drill cleanup --os-cloud prod`
     """
+    from fournines.api.outside.cleanup import clean_up_project, clean_up_runs, has_observed
+
+    if (cloud and file is not None) or (region and not cloud):
+        raise FourninesError("--os-region-name needs --os-cloud, which excludes a cluster file",
+                             hint="leave one of them out")
+    if cloud:
+        project = clean_up_project(cloud, runs, region=region, on_notice=tell)
+        print(f"the project {project} has no resources of drills")
+        return 0
+    if file is None and (clean_up_runs(runs, on_notice=tell) or (has_observed(runs) and not _has_cluster())):
+        print(f"no finished run in {runs} has resources left")
+        return 0
     opened = open_cluster(file)
     drilling.clean_up(opened, via=via, on_notice=tell)
     print(f"{opened.cluster.name} has no resources of drills")
     return 0
+
+
+def _has_cluster() -> bool:
+    """Whether there is a default cluster file."""
+    with suppress(FourninesError), redirect_stderr(io.StringIO()):
+        return bool(open_cluster(None))
+    return False
 
 
 def _watch_s(watch: str) -> float | None:

@@ -16,7 +16,7 @@ _PANEL = "A tenant's jobs"
 Jobs: TypeAlias = Annotated[bool, typer.Option(
     "--jobs", rich_help_panel=_PANEL,
     help="Also create and delete volumes, backups, images, servers and more, and check that this work gets "
-         "done. A node without power stays off until the jobs have settled.")]
+         "done. A node that a drill has powered off stays off until they have settled.")]
 JobOption: TypeAlias = Annotated[list[JobKind] | None, typer.Option(
     "--job", metavar="KIND", rich_help_panel=_PANEL,
     help=f"Run only this job: {', '.join(JobKind)}. May be repeated.")]

@@ -1,0 +1,1 @@
+"""Drills on any OpenStack cloud, with only a tenant's credentials."""

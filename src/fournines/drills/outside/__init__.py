@@ -1,0 +1,1 @@
+"""Prepares a drill on any OpenStack cloud: credentials, services, quotas and the plan."""
