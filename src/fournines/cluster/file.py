@@ -236,7 +236,7 @@ def _cluster(model: ClusterFile, draft: Draft) -> Cluster:
         layers=draft.layers, config=options_from(model.config), tls=_tls(model),
         overrides={ALIASES.get(name, name): value for name, value in (model.overrides or {}).items()},
         availability=model.availability.seconds() if model.availability is not None else {},
-        drills=DrillRules(model.drills.allow) if model.drills is not None else DrillRules(),
+        drills=model.drills.rules() if model.drills is not None else DrillRules(),
         accepted=model.audit.accept if model.audit is not None else {},
         wheels=model.wheels.settings() if model.wheels is not None else Wheels())
 

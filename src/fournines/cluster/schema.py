@@ -7,6 +7,7 @@ declares what its change does to a running cloud, see ``changes/impact.py``.
 from __future__ import annotations
 
 import inspect
+import re
 from collections.abc import Mapping
 from functools import cache
 from ipaddress import IPv4Address, IPv4Network
@@ -29,6 +30,7 @@ from fournines.cluster import notation, platforms
 from fournines.cluster.changes import keys
 from fournines.cluster.changes.impact import HARMLESS, Harmless
 from fournines.cluster.config.values import Config
+from fournines.cluster.topology import Bmcs, DrillRules
 from fournines.cluster.wheels import WheelsSection
 from fournines.distros import DISTROS, PLATFORMS
 
@@ -179,16 +181,51 @@ class NodeSection(Section):
         examples=[{"nova": {"DEFAULT": {"reserved_host_memory_mb": 8192}}}])
 
 
+class PowerSection(Section):
+    """The BMCs through which drills switch power. The agent runs on your host. Without this section, drills
+    use the first level of Pacemaker's fencing devices."""
+
+    agent: str = Field(pattern=r"^fence_[a-z0-9_]+$", description="A stock fence agent.",
+                       examples=["fence_redfish", "fence_ipmilan"])
+    nodes: dict[str, dict[str, bool | int | str]] = Field(
+        min_length=1, description="The nodes that may lose power, each with the agent's parameters for it.",
+        examples=[{"ctl1": {"ip": "10.0.9.11"}}])
+    parameters: dict[str, bool | int | str] = Field(
+        default={}, description="The agent's parameters for all of them.", examples=[{"username": "drills"}])
+    secrets: dict[str, str] = Field(
+        default={}, examples=[{"password": "bmc"}],
+        description="Its secret parameters. Each drill reads bmc from FOURNINES_SECRET_FENCING_BMC.")
+    ca: FilePath | None = Field(default=None, examples=["certs/bmc.pem"],
+                                description="A PEM file with the certificates that fence_redfish trusts.")
+
+    @model_validator(mode="after")
+    def _has_no_secret(self) -> Self:
+        for parameters in (self.parameters, *self.nodes.values()):
+            for name in parameters:
+                if re.search(r"passwd|password|community|secret|token|hexadecimal.kg", name, re.IGNORECASE):
+                    raise notation.Wrong(f"has {notation.shown(name)} in clear text",
+                                         "write secrets: {password: bmc} instead")
+        return self
+
+
 class DrillsSection(Section):
     """What drills may do to real hosts. The default is nothing. In a lab everything is allowed."""
 
     allow: tuple[Literal["processes", "packets", "delays", "settings", "limits", "disks", "clock", "cluster",
-                         "routes"], ...] = Field(
+                         "routes", "power"], ...] = Field(
         description="Kinds of faults. processes: signals and systemctl. packets: packet filter rules. "
                     "delays: delayed packets. settings: drop-ins that restart units. limits: CPU or memory "
                     "limits for a unit. disks: filling data disks. clock: changing the time. cluster: "
-                    "commands to Pacemaker, DRBD and their volumes. routes: changing routes.",
+                    "commands to Pacemaker, DRBD and their volumes. routes: changing routes. "
+                    "power: switching a node off through its BMC.",
         examples=[["processes", "packets"]])
+    power: PowerSection | None = None
+
+    def rules(self) -> DrillRules:
+        if (power := self.power) is None:
+            return DrillRules(self.allow)
+        return DrillRules(self.allow, Bmcs(power.agent, power.nodes, power.parameters, power.secrets,
+                                           power.ca or ""))
 
 
 class AuditSection(Section):

@@ -143,10 +143,22 @@ class Recovery:
 
 
 @dataclass(frozen=True, slots=True)
+class Bmcs:
+    """How drills switch the power of real hosts. ``schema.PowerSection`` describes the fields."""
+
+    agent: str
+    nodes: Mapping[str, Mapping[str, str | int | bool]]
+    parameters: Mapping[str, str | int | bool]
+    secrets: Mapping[str, str]
+    ca: str = ""
+
+
+@dataclass(frozen=True, slots=True)
 class DrillRules:
     """What drills may do to the cluster's real hosts, see ``drills/model/drill.py``."""
 
     allow: tuple[str, ...] = ()
+    power: Bmcs | None = None
 
 
 @dataclass(frozen=True, slots=True)
