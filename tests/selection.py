@@ -25,10 +25,11 @@ AREAS = {
 }
 # These run whole drills or real daemons against the clock. Each takes seconds, and a noisy host can fail it.
 REAL_TIME = {
+    "cli/test_drill_observe.py",
     "drills/clients/test_probe_loop.py",
     *(f"drills/run/test_{name}.py"
       for name in ("runner", "runner_faults", "no_fault", "runner_second_faults", "runner_several",
-                   "runner_instance", "series_runner")),
+                   "runner_instance", "runner_jobs", "runner_bmc", "series_runner")),
     *(f"layers/loadbalancer/test_{name}.py"
       for name in ("failing", "handover", "much_to_do", "one_member", "one_owner", "sent_again", "tls")),
 }

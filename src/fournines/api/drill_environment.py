@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import replace
@@ -15,6 +16,8 @@ from fournines.api.context import Notify, Opened, ignore, open_cluster
 from fournines.errors import DrillError, Refused
 
 if TYPE_CHECKING:
+    from fournines.cluster.secrets import SecretStore
+    from fournines.drills.faults.bmc import BmcMachine
     from fournines.drills.model.drill import Capability
     from fournines.drills.model.jobs import JobOptions
     from fournines.drills.model.settings import KeystoneSettings
@@ -71,16 +74,18 @@ async def environment_of(opened: Opened, via: Via, ssh_config: Path | None,
                          tenant: TenantOptions | None = None,
                          on_notice: Notify = ignore, *,
                          planned_work: bool = False,
-                         jobs: JobOptions | None = None) -> AsyncIterator[Environment]:
+                         jobs: JobOptions | None = None, power: bool = False) -> AsyncIterator[Environment]:
     """Nodes are connected on first use and disconnected at the end.
 
     A lab allows every fault that it supports, and real hosts those in the cluster file. With
-    ``planned_work``, a lab's clients send fewer requests, because the operation needs the same CPUs.
+    ``planned_work``, a lab's clients send fewer requests, because the operation needs the same CPUs. With
+    ``power``, the BMCs of real hosts must be known.
     """
     from fournines.api.operations.fenced_compute import return_to_service
     from fournines.blueprint.constraints import precedences
     from fournines.cluster.timers.waits import give_up_s
     from fournines.drills.clients.endpoints import clients_of
+    from fournines.drills.model.drill import Capability
     from fournines.drills.model.jobs import JobKind
     from fournines.drills.model.tenant import TenantOptions, TenantPath
     from fournines.drills.observe.environment import (
@@ -110,6 +115,8 @@ async def environment_of(opened: Opened, via: Via, ssh_config: Path | None,
     small_flavor = lab is not None and chosen_jobs is not None and JobKind.SERVER in chosen_jobs.kinds
     prepare = preparing(paths, options, prefix, _accounts(opened, secrets), opened.state,
                         partial(_guest_image, on_notice), small_flavor) if paths or small_flavor else None
+    can = may_here(opened, via)
+    bmcs = _bmcs(opened, store) if power and lab is None and Capability.POWER in can else {}
     transports = transports_of(opened, via, ssh_config)
     nodes = {node: PipeNode(transport) for node, transport in transports.items()}
     resources = resources_of(opened.cluster, opened.timers)
@@ -119,7 +126,7 @@ async def environment_of(opened: Opened, via: Via, ssh_config: Path | None,
             clients_of(opened.cluster, opened.timers, secrets, arp=lab is not None, low_rates=cloud_lab,
                        planned_work=planned_work and lab is not None),
             machines={machine.name: machine for machine in lab.machines} if lab else {},
-            can=may_here(opened, via),
+            can=can, bmcs=bmcs, members=blueprint.members,
             client_prefix=prefix, tenant=prepare,
             rpc=rpc_settings(secrets, opened.cluster) if TenantPath.RPC in paths else None,
             timers={timer.name: timer.shown for timer in opened.timers.values()}, chains=opened.timers.chains,
@@ -133,6 +140,19 @@ async def environment_of(opened: Opened, via: Via, ssh_config: Path | None,
                                           planned_work=planned_work))
     finally:
         await leave(nodes, transports)
+
+
+def _bmcs(opened: Opened, store: SecretStore) -> Mapping[str, BmcMachine]:
+    """A password comes from the environment, or else from the secret store."""
+    from fournines.cluster.secrets import variable_of
+    from fournines.drills.run.real_power import bmc_machines
+
+    machines = bmc_machines(opened.cluster, opened.file.resolve().parent,
+                            lambda name: os.environ.get(variable_of(name)) or store.get(name))
+    if not machines:
+        raise Refused(f"{opened.file} allows power faults, but names no BMC",
+                      hint="write drills: {power: {agent: fence_redfish, nodes: ...}}")
+    return machines
 
 
 async def remove_tenant(opened: Opened, via: Via, on_notice: Notify) -> None:

@@ -134,7 +134,8 @@ def select_random(opened: Opened, count: int, *, seed: int | None = None, watch_
 
     seed = _seed(seed)
     on_notice(f"seed {seed}")
-    planned = at_random(count, seed, may_here(opened, via), opened.cluster).planned(seed)
+    planned = at_random(count, seed, may_here(opened, via), opened.cluster,
+                        in_lab=is_lab(opened, via)).planned(seed)
     if not planned:
         raise Refused("no drill can be done here",
                       hint="list what is allowed under drills: in the cluster file")
@@ -184,13 +185,23 @@ def _prepare(planned: Sequence[Planned], opened: Opened, via: Via, confirm: Conf
                                         keep_watch=item.keep_watch)) for item in planned]
 
 
+def _switches_power(planned: Sequence[Planned], runs: Path) -> bool:
+    """Whether a drill does, or a killed one has left a node to power on."""
+    from fournines.drills.model.drill import Act, Capability
+    from fournines.drills.store.writer import armed
+
+    return (any(Capability.POWER in item.drill.needs for item in planned)
+            or any(undo.act is Act.POWER_ON for undos in armed(runs).values() for undo in undos))
+
+
 async def _run(planned: Planned, opened: Opened, runs: Path, via: Via, ssh_config: Path | None,
                on_notice: Notify, tenant: TenantOptions | None, jobs: JobOptions | None) -> Result:
     from fournines.drills.run import preflight, runner
     from fournines.engine.lock import only_one
 
     async with environment_of(opened, via, ssh_config, tenant, on_notice,
-                              planned_work=not planned.drill.injects, jobs=jobs) as env:
+                              planned_work=not planned.drill.injects, jobs=jobs,
+                              power=_switches_power([planned], runs)) as env:
         with only_one(opened.state, f"drill {planned.name}"):
             await preflight.heal_left_behind(env, runs, on_notice)
             run = partial(runner.run, planned.drill, env, runs, on_notice, named=planned.named,
@@ -205,7 +216,8 @@ async def _run_series(selection: Selection, opened: Opened, runs: Path, via: Via
     from fournines.drills.run import preflight, series_runner
     from fournines.engine.lock import only_one
 
-    async with environment_of(opened, via, ssh_config, tenant, on_notice, jobs=jobs) as env:
+    async with environment_of(opened, via, ssh_config, tenant, on_notice, jobs=jobs,
+                              power=_switches_power(selection.planned, runs)) as env:
         with only_one(opened.state, selection.title):
             await preflight.heal_left_behind(env, runs, on_notice)
             return await series_runner.run_series(selection.title, selection.planned, env, runs, on_notice,

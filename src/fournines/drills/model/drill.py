@@ -223,6 +223,12 @@ class Drill:
         return all(fault.inject in (Act.STOP, Act.RESTART) for fault in self.faults)
 
     @property
+    def needs_a_lab(self) -> bool:
+        """Whether it combines a power loss with a second fault, or powers a majority off."""
+        is_single = len(self.faults) == 1 and self.fault.target not in (Target.MAJORITY, Target.ALL)
+        return Capability.POWER in self.needs and (self.rolling or not is_single)
+
+    @property
     def injects(self) -> bool:
         """False for the drill that only watches, while a planned operation changes the cluster."""
         return self.fault.inject is not Act.NOTHING

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field, replace
 from typing import Protocol, TypeAlias
 
 from fournines.blueprint.constraints import Precedence
-from fournines.blueprint.contribution import Invariant
+from fournines.blueprint.contribution import Invariant, Members
 from fournines.blueprint.resources import Resources
 from fournines.blueprint.snapshot import Snapshot
 from fournines.blueprint.volumes import FILE_SYSTEM
@@ -34,8 +34,8 @@ from fournines.nodes.node import Node
 _TIMEOUT = re.compile(r"no answer \([^;]*(not done within|timed out)")
 
 
-class Machine(Protocol):
-    """The part of the lab's driver that drills use. Its methods block and are idempotent."""
+class Powered(Protocol):
+    """A machine whose power can be switched. Its methods block and are idempotent."""
 
     @property
     def name(self) -> str: ...
@@ -50,6 +50,10 @@ class Machine(Protocol):
     def wait_up(self, timeout_s: float = 120.0) -> None: ...
 
     def power_off(self) -> None: ...
+
+
+class Machine(Powered, Protocol):
+    """The part of the lab's driver that drills use."""
 
     def freeze(self) -> None: ...
 
@@ -168,6 +172,15 @@ class Environment:
     """Returns a compute to service that may have been fenced, and whether that succeeded."""
     jobs: JobSettings | None = None
     """None if no jobs run."""
+    bmcs: Mapping[str, Powered] = field(default_factory=dict)
+    """The real hosts whose power can be switched."""
+    members: Sequence[Members] = ()
+    """The members of each layer, and how many it needs."""
+
+    @property
+    def powered(self) -> Mapping[str, Powered]:
+        """The machines whose power can be switched, in a lab or not."""
+        return {**self.machines, **self.bmcs}
 
     @property
     def has_pacemaker(self) -> bool:

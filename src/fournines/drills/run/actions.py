@@ -1,4 +1,4 @@
-"""Performs injections and undos and observes their effect, through the lab's driver or on the node."""
+"""Performs and observes injections and undos, through the lab's driver or a BMC, or on the node."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from fournines.drills.faults import effects, node_requests
 from fournines.drills.faults.effects import Observation, Running
 from fournines.drills.faults.injection import Intervention
 from fournines.drills.model.drill import LINK_ACTS, MACHINE_ACTS, Act, Effect
-from fournines.drills.observe.environment import Environment, Machine
+from fournines.drills.observe.environment import Environment, Powered
 from fournines.engine.wait import wait_until
 from fournines.errors import DrillError, GateTimeout, LabError, Unreachable
 from fournines.layers.membership.units import PACEMAKER_UNIT
@@ -45,7 +45,7 @@ async def at_once(works: Iterable[Awaitable[Done]]) -> list[Done]:
 async def inject(env: Environment, injection: Intervention) -> None:
     """Raises ``DrillError`` if a request fails on the node."""
     if is_outside(injection.act):
-        await asyncio.to_thread(_to_machine, env.machines[injection.target], injection)
+        await asyncio.to_thread(_to_machine, env, injection)
     else:
         await _request(env, injection.target, node_requests.requests(injection), str(injection))
 
@@ -59,10 +59,9 @@ async def arm(env: Environment, undo: Intervention, after_s: float) -> None:
 async def heal(env: Environment, undo: Intervention) -> None:
     """Undo the fault, then stop its timer. Idempotent."""
     if is_outside(undo.act):
-        machine = env.machines[undo.target]
-        await asyncio.to_thread(_to_machine, machine, undo)
+        await asyncio.to_thread(_to_machine, env, undo)
         if undo.act in MACHINE_ACTS:
-            await _come_up(machine, may_be_fenced=env.has_pacemaker)
+            await _come_up(env.powered[undo.target], may_be_fenced=env.has_pacemaker)
         return
     if env.has_pacemaker:
         await _answers_again(env, undo.target)
@@ -77,7 +76,7 @@ async def heal(env: Environment, undo: Intervention) -> None:
                              hint=f"on {undo.target}: systemctl stop {undo.timer}.timer")
 
 
-async def _come_up(machine: Machine, *, may_be_fenced: bool) -> None:
+async def _come_up(machine: Powered, *, may_be_fenced: bool) -> None:
     """Wait for the boot. The machine may be fenced meanwhile, which also turns it on again."""
     end_s = time.monotonic() + UP_TIMEOUT_S
 
@@ -137,6 +136,9 @@ async def unit_now(env: Environment, node: str, unit: str, program: str) -> Runn
 async def probe(env: Environment, effect: Effect, injection: Intervention,
                 before: Running | None) -> Observation:
     """Whether the fault is present now. ``before`` is the earlier state of its unit, if it has one."""
+    if injection.act in MACHINE_ACTS and injection.target in env.bmcs:
+        power = await asyncio.to_thread(lambda: env.bmcs[injection.target].power)
+        return Observation(power == "off", f"its BMC reports that it is {power}")
     if injection.act in MACHINE_ACTS:
         machine = env.machines[injection.target]
         if effect is Effect.IS_SLOW:
@@ -204,10 +206,14 @@ async def forgive(env: Environment) -> str:
     return "cannot clear Pacemaker's fail counts: no controller responds"
 
 
-def _to_machine(machine: Machine, injection: Intervention) -> None:
+def _to_machine(env: Environment, injection: Intervention) -> None:
     """Blocks."""
-    verbs: dict[Act, Callable[[], None]] = {Act.POWER_OFF: machine.power_off, Act.POWER_ON: machine.power_on,
-                                            Act.FREEZE: machine.freeze, Act.THAW: machine.thaw,
+    if injection.act is Act.POWER_OFF:
+        return env.powered[injection.target].power_off()
+    if injection.act is Act.POWER_ON:
+        return env.powered[injection.target].power_on()
+    machine = env.machines[injection.target]
+    verbs: dict[Act, Callable[[], None]] = {Act.FREEZE: machine.freeze, Act.THAW: machine.thaw,
                                             Act.THROTTLE: partial(machine.throttle, injection.amount),
                                             Act.UNTHROTTLE: partial(machine.throttle, 0)}
     if injection.act in verbs:

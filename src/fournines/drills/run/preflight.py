@@ -13,7 +13,7 @@ from fournines.drills.clients.endpoints import is_one
 from fournines.drills.model.drill import Drill
 from fournines.drills.observe.environment import Environment, Health
 from fournines.drills.run import actions
-from fournines.drills.run.retarget import refuse_what_makes_no_sense
+from fournines.drills.run.retarget import redirected, refuse_what_makes_no_sense
 from fournines.drills.store.writer import RunFolder, armed, broken_by
 from fournines.engine.wait import wait_until
 from fournines.errors import Refused
@@ -93,6 +93,9 @@ def refuse_what_cannot_be(drill: Drill, env: Environment, named: str = "") -> No
     if why_not := why_not_of(drill, env.cluster):
         raise Refused(f"{drill.name} {why_not}", hint="see 'fournines drill list' for others")
     refuse_what_makes_no_sense(drill, named, env.cluster)
+    if env.bmcs and redirected(drill, named, env.cluster).needs_a_lab:
+        raise Refused(f"{drill.name} is more than the loss of a node that the cluster can spare",
+                      hint="run it in a lab of the same file: fournines lab up")
 
 
 async def heal_left_behind(env: Environment, runs: Path, progress: Progress = silently) -> tuple[str, ...]:
@@ -110,7 +113,7 @@ async def heal_left_behind(env: Environment, runs: Path, progress: Progress = si
                      f"{name} broken")
             continue
         for undo in undos:
-            reached = env.machines if actions.is_outside(undo.act) else env.nodes
+            reached = env.powered if actions.is_outside(undo.act) else env.nodes
             if undo.target not in reached:
                 raise Refused(f"{path.name} left a fault on {undo.target}, which cannot be undone from here",
                               hint=f"do '{undo}' there yourself, then remove {path / 'undo.json'}")

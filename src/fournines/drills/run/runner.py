@@ -20,7 +20,7 @@ from fournines.drills.clients.endpoints import is_cloud, is_one
 from fournines.drills.clients.history import HistoryWriter
 from fournines.drills.clients.process import ClientProcess
 from fournines.drills.faults.effects import Observation
-from fournines.drills.model.drill import SILENCING, Drill, Fault, Target
+from fournines.drills.model.drill import SILENCING, Capability, Drill, Fault, Target
 from fournines.drills.model.extent import Extent
 from fournines.drills.model.groups import DATABASE
 from fournines.drills.model.schedule import Window
@@ -40,7 +40,7 @@ from fournines.drills.observe.leftovers import Everywhere, Traces, traces
 from fournines.drills.observe.liveness import Work, no_work
 from fournines.drills.observe.readback import bank_state_everywhere, drop, rows_everywhere
 from fournines.drills.observe.sampling import START_TIMEOUT_S, Sampling, sampling
-from fournines.drills.run import actions
+from fournines.drills.run import actions, real_power
 from fournines.drills.run.client_run import ClientRun, run_name
 from fournines.drills.run.convergence import confirm, converge
 from fournines.drills.run.injector import Injector
@@ -110,6 +110,10 @@ class _Run(ClientRun):
         self._fault, self._named, self._seed = drill.fault, named, seed
         self._addresses = [str(vip.address) for vip in env.cluster.vips.values()]
         self._injector = Injector(env, drill, folder, progress, folder.stamp)
+        self._by_bmc = bool(env.bmcs) and Capability.POWER in drill.needs
+        self._lag_s = real_power.SWITCH_S if self._by_bmc else 0.0
+        if self._by_bmc:
+            self._drill = replace(drill, converge_s=drill.converge_s + real_power.BOOT_S)
         self._violated = False
         self._sightings: list[Sighting] = []
         self._patience = CLOUD_PATIENCE if is_cloud(env.cluster) else 1
@@ -227,7 +231,11 @@ class _Run(ClientRun):
                                   cpu_load: Sequence[Reading]) -> float:
         finder = Targets(self._drill, self._env, self._settings, samples, self._named, self._seed)
         at_first = await finder.find()
+        if self._by_bmc:
+            await real_power.refuse_unless_spare(self._env, finder.checked(at_first, at_first, self._fault))
         before = await self._baseline(clients)
+        if self._by_bmc:
+            await real_power.refuse_unless_healthy(self._env)
         targets = finder.checked(await finder.find(), at_first, self._fault)
         node_faults = [await finder.node_fault(name, self._fault, finder.role.which) for name in targets]
         beside = await finder.beside(targets[0])
@@ -235,10 +243,16 @@ class _Run(ClientRun):
         injected_s = time.monotonic()
         hold = None
         if self._jobs and self._fault.effect in SILENCING and not (extent.blocks or extent.is_beyond):
-            hold = partial(self._jobs.before_undo, injected_s, injected_s + self._target_s)
+            hold = partial(self._jobs.before_undo, injected_s + self._lag_s,
+                           injected_s + self._lag_s + self._target_s)
         with self._creating_a_server(clients, extent):
             effect, healed_s = await self._injector.inject([*beside, *node_faults], blocks=extent.blocks,
                                                            hold=hold)
+        if self._by_bmc:
+            injected_s = real_power.power_lost_s(samples, str(self._env.cluster.service_vip.address), targets,
+                                                 Window(injected_s, healed_s))
+            self._injector.injections = [replace(injection, injected_s=injected_s)
+                                         for injection in self._injector.injections]
         if self._fault.target is Target.INSTANCE_HOST:
             await self._resume(targets[0])
         if self._drill.then is not None:
@@ -316,8 +330,8 @@ class _Run(ClientRun):
         Nova does not resume a build whose controller fails, so a build during a failover proves nothing.
         """
         drill = self._drill
-        timer = asyncio.get_running_loop().call_later(self._env.cluster.recovery.recover_within_s,
-                                                      self._start_task, clients, SERVER)
+        after_s = self._lag_s + self._env.cluster.recovery.recover_within_s
+        timer = asyncio.get_running_loop().call_later(after_s, self._start_task, clients, SERVER)
         if (extent.is_beyond or extent.blocks or drill.then is not None or drill.rolling
                 or drill.instance_within_s):
             timer.cancel()

@@ -102,13 +102,15 @@ SUITE_ALIASES: Mapping[str, str] = {"auxiliary": "attendants"}
 """Plain names for built-in suites."""
 
 
-def at_random(count: int, seed: int, can: Collection[Capability], cluster: Cluster) -> Suite:
+def at_random(count: int, seed: int, can: Collection[Capability], cluster: Cluster, *,
+              in_lab: bool = True) -> Suite:
     """``count`` random drills that apply to the cluster, except those that a lab cannot inject reliably.
 
     The same seed draws the same drills.
     """
     possible = [name for name, drill in DRILLS.items() if drill.needs <= set(can)
-                and not drill.needs & BEYOND_A_LAB and not why_not_of(drill, cluster)]
+                and not drill.needs & BEYOND_A_LAB and not why_not_of(drill, cluster)
+                and (in_lab or not drill.needs_a_lab)]
     drawn = random.Random(seed).choices(possible, k=count) if possible else []  # noqa: S311 - no secret
     return Suite("random", tuple(map(Item, drawn)), f"{count} drills at random, seed {seed}")
 

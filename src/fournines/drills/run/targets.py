@@ -86,8 +86,9 @@ class Targets:
             raise DrillError(f"{self.role.thing} moved from {' and '.join(at_first) or 'no node'} to "
                              f"{found[0]} before the fault", hint="see 'fournines status'")
         if missing := [name for name in found
-                       if actions.is_outside(fault.inject) and name not in self._env.machines]:
-            raise Refused(f"{missing[0]}, {self.role.which}: its power and links cannot be controlled")
+                       if actions.is_outside(fault.inject) and name not in self._env.powered]:
+            raise Refused(f"{missing[0]}, {self.role.which}: its power and links cannot be controlled",
+                          hint="name its BMC under drills: power: in the cluster file")
         return found
 
     async def beside(self, target: str) -> tuple[NodeFault, ...]:
