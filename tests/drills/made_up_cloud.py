@@ -1,6 +1,7 @@
-"""A simulated OpenStack API on loopback, for the logic of jobs. Lab tests run them on the real services.
+"""A simulated OpenStack API on loopback, for the logic of jobs and of drill observe.
 
-A resource leaves a transitional state when it has been read once, unless the test keeps it there.
+A resource leaves a transitional state when it has been read once, unless the test keeps it there. Lab tests
+use the real services.
 """
 
 from __future__ import annotations
@@ -18,7 +19,8 @@ from urllib.parse import parse_qsl, urlsplit
 from fournines.drills.model.settings import KeystoneSettings
 
 PROJECT, PAGE = "project-1", 2
-ENDPOINTS = {"compute": "/compute/v2.1", "volumev3": "/volume/v3", "image": "/image", "network": "/network"}
+ENDPOINTS = {"compute": "/compute/v2.1", "volumev3": "/volume/v3", "image": "/image", "network": "/network",
+             "placement": "/placement", "baremetal": "/ironic"}
 WORKING = {"volumes": ("creating", "available"), "snapshots": ("creating", "available"),
            "backups": ("creating", "available"), "servers": ("BUILD", "ACTIVE")}
 Answer = tuple[int, object]
@@ -41,6 +43,9 @@ class Cloud:
         self.stuck: set[str] = set()       # the kinds that stay in their transitional states
         self.failing: set[str] = set()     # the kinds whose creation ends in the state error
         self.restores_half = False
+        self.down = False
+        self.most_volumes = 10
+        self.logins: list[Any] = []
         self.writes: list[str] = []
         self.lock = threading.Lock()
 
@@ -62,10 +67,21 @@ class Cloud:
 
     def answer(self, method: str, url: str, content: bytes) -> Answer:
         path, query = urlsplit(url).path, dict(parse_qsl(urlsplit(url).query))
+        if self.down:
+            return 503, {}
         if path == "/v3/auth/tokens":
-            catalog = [{"type": kind, "endpoints": [{"interface": "internal", "url": self.url + base}]}
-                       for kind, base in ENDPOINTS.items()]
-            return 201, {"token": {"project": {"id": PROJECT}, "catalog": catalog}}
+            return self._log_in(json.loads(content)["auth"])
+        if path == "/compute/v2.1/":
+            return 200, {"version": {"min_version": "2.1", "version": "2.53"}}
+        if path == "/volume/v3/limits":
+            limits = {f"maxTotal{name}": -1 for name in ("VolumeGigabytes", "Snapshots", "Backups",
+                                                         "BackupGigabytes")}
+            used = {f"total{name}Used": 0
+                    for name in ("Gigabytes", "Snapshots", "Backups", "BackupGigabytes")}
+            return 200, {"limits": {"absolute": {**limits, **used, "maxTotalVolumes": self.most_volumes,
+                                                 "totalVolumesUsed": 1}}}
+        if path.startswith("/placement"):
+            return 403, {}
         if method != "GET":
             self.writes.append(f"{method} {path}")
         kind, identity, action = (*path.split("/")[3:], "", "")[:3]
@@ -80,17 +96,31 @@ class Cloud:
             return self._act(resource, method, action, content)
         return self._show(resource) if method == "GET" else self._delete(resource)
 
+    def _log_in(self, auth: Any) -> Answer:
+        self.logins.append(auth)
+        if "wrong" in json.dumps(auth):
+            return 401, {}
+        catalog = [{"type": kind, "endpoints": [
+            {"interface": interface, "region": "one", "region_id": "one", "url": self.url + base}
+            for interface in ("internal", "public")]} for kind, base in ENDPOINTS.items()]
+        return 201, {"token": {"project": {"id": PROJECT, "name": "shop"}, "catalog": catalog,
+                               "issued_at": "2026-01-01T00:00:00.000000Z",
+                               "expires_at": "2026-01-01T01:00:00.000000Z"}}
+
     def _list(self, kind: str, query: dict[str, str]) -> Answer:
         for resource in list(self.resources.values()):
             if resource["kind"] == kind:
                 self._work(resource)
         start = int(query.pop("marker", 0))
+        query = {key: value for key, value in query.items() if key not in ("limit", "sort")}
         owner = query.pop("owner", "") or query.pop("project_id", "")
         listed = [resource for resource in self.resources.values()
                   if resource["kind"] == kind and owner in ("", resource["owner"])
                   and all(resource.get(key) == value for key, value in query.items())]
         following = [{"rel": "next", "href": f"http://elsewhere.invalid/{kind}?marker={start + PAGE}"}]
-        return 200, {kind: listed[start:start + PAGE],
+        if kind == "images":
+            return 200, {kind: listed}
+        return 200, {kind.removeprefix("os-").replace("-", "_"): listed[start:start + PAGE],
                      f"{kind}_links": following if listed[start + PAGE:] else []}
 
     def _create(self, kind: str, body: dict[str, Any]) -> Answer:
@@ -98,7 +128,7 @@ class Cloud:
         resource = self.add(kind, **attributes)
         source = attributes.get("imageRef") or attributes.get("volume_id")
         self.data[resource["id"]] = self.data.get(source, b"")
-        return 202, self._wrapped(resource)
+        return 201, self._wrapped(resource)
 
     def _wrapped(self, resource: dict[str, Any]) -> object:
         return dict(resource) if resource["kind"] == "images" else {resource["kind"][:-1]: dict(resource)}

@@ -239,20 +239,15 @@ def cleanup(file: MaybeFile = None, via: ViaOption = Via.AUTO, cloud: CloudOptio
         project = clean_up_project(cloud, runs, region=region, on_notice=tell)
         print(f"the project {project} has no resources of drills")
         return 0
-    if file is None and (clean_up_runs(runs, on_notice=tell) or (has_observed(runs) and not _has_cluster())):
+    # Where only drill observe has run, a lab that is up on this host is not meant.
+    only_observed = has_observed(runs) and not Path("cluster.yaml").exists()
+    if file is None and (clean_up_runs(runs, on_notice=tell) or only_observed):
         print(f"no finished run in {runs} has resources left")
         return 0
     opened = open_cluster(file)
     drilling.clean_up(opened, via=via, on_notice=tell)
     print(f"{opened.cluster.name} has no resources of drills")
     return 0
-
-
-def _has_cluster() -> bool:
-    """Whether there is a default cluster file."""
-    with suppress(FourninesError), redirect_stderr(io.StringIO()):
-        return bool(open_cluster(None))
-    return False
 
 
 def _watch_s(watch: str) -> float | None:

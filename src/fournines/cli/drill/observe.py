@@ -72,7 +72,7 @@ def observe(
         "--read-only", rich_help_panel=_RATES, help="Create nothing: only log in and list.")] = False,
     interval: Annotated[str, typer.Option(
         "--interval", metavar="TIME", rich_help_panel=_RATES,
-        help="Between two requests to one API. Uploads are rarer. Default: 2s.")] = "",
+        help="Between two requests to one API. Uploads and logins are rarer. Default: 2s.")] = "",
     slow: Annotated[str, typer.Option(
         "--slow", metavar="TIME", rich_help_panel=_RATES,
         help="A response that takes longer counts as part of a gap.")] = "3s",

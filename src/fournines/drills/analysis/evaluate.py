@@ -19,7 +19,7 @@ from fournines.drills.checkers.actions import in_order, untouched
 from fournines.drills.checkers.bank import balanced
 from fournines.drills.checkers.fencing import fenced_first
 from fournines.drills.checkers.gaps import PathMeasure, measure, recovered_by_itself, recovered_within
-from fournines.drills.checkers.images import images_kept
+from fournines.drills.checkers.images import count_uploads, images_kept
 from fournines.drills.checkers.instances import moved_after_fencing, runs_once
 from fournines.drills.checkers.majorities import APART_S, View, one_majority
 from fournines.drills.checkers.owners import SILENCE_S, one_answers, one_owner, was_held
@@ -112,6 +112,10 @@ def evaluate(evidence: Evidence, *, recover_within_s: float, slow_s: float,
         writes = store_of.get(path)
         measured = measure(evidence.history.of(path), evidence.timeline, in_time_s(path, slow_s))
         found = row(measured, writes.acknowledged if writes else None, _lost(evidence, path, writes), None)
+        if evidence.outside and path in (IMAGES, OBJECTS):   # a tenant's only writes through an API
+            stored = evidence.history.images if path == IMAGES else evidence.history.objects
+            acknowledged, lost = count_uploads(evidence.history.of(path), stored)
+            found = replace(found, acknowledged=acknowledged, lost=lost)
         recoveries = _recoveries(evidence, measured, recover_within_s)
         bounds = predicted.get(path)
         if bounds is not None:

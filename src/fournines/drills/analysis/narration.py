@@ -21,7 +21,7 @@ _HAPPENED: Mapping[Act, str] = {
 def happened(drill: Drill, targets: Sequence[str]) -> str:
     """Such as ``ctl2 lost power``. The drill's summary describes the rarer faults, and several at once."""
     if drill.name == OBSERVE:
-        return f"A tenant's clients watched {targets[0]}"
+        return f"A tenant's clients watched the cloud {targets[0]}"
     if not drill.injects:
         return "No fault was injected"
     fault, nodes = drill.fault, " and ".join(filter(None, (", ".join(targets[:-1]), targets[-1])))

@@ -16,6 +16,15 @@ from fournines.drills.model.operation import (
 from fournines.drills.model.verdict import Verdict
 
 
+def count_uploads(operations: Sequence[Operation],
+                  stored: Mapping[str, StoredImage]) -> tuple[int, int | None]:
+    """How many uploads were acknowledged, and how many of those are lost. None if some could not be read."""
+    states = [stored[upload.value].state if upload.value in stored else ImageState.UNREAD
+              for upload in operations if upload.outcome is Outcome.OK]
+    lost = states.count(ImageState.MISSING) + states.count(ImageState.CORRUPT)
+    return len(states), None if ImageState.UNREAD in states and not lost else lost
+
+
 def images_kept(path: str, operations: Sequence[Operation], stored: Mapping[str, StoredImage],
                 healed_s: float, what: str = "image") -> Verdict:
     """``stored`` has the final state of each upload, by value.

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import re
 import socket
 import time
 from collections.abc import AsyncIterable, Mapping
@@ -20,6 +21,7 @@ Resource: TypeAlias = dict[str, Any]
 POLL_S = 3.0
 TIMEOUT = httpx.Timeout(120.0, connect=5.0)
 READ_ATTEMPTS = 5
+_MARKUP = re.compile(r"<head>.*</head>|</?(html|body|h1|p|br)\b[^>]*>", re.DOTALL)   # of error pages
 _TYPES = {"volume": ("block-storage", "volumev3")}   # the other services are named by their type
 _VERSIONS = {"network": "/v2.0", "image": "/v2", "load-balancer": "/v2", "dns": "/v2", "key-manager": "/v1"}
 """The other endpoints contain their version."""
@@ -191,7 +193,7 @@ def describe(problem: Exception) -> str:
 
 def _checked(response: httpx.Response) -> httpx.Response:
     if response.is_error:
-        request, text = response.request, " ".join(response.text.split())[:300]
+        request, text = response.request, " ".join(_MARKUP.sub(" ", response.text).split())[:300]
         raise ApiError(f"{request.method} {request.url.path}: status {response.status_code}: {text}",
                        response.status_code)
     return response

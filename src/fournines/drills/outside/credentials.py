@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import getpass
 import os
 import re
@@ -43,13 +44,13 @@ class Account:
 def load_account(cloud: str = "", region: str = "") -> Account:
     """As the openstack client would, with OS_* before the files. Raises ``Refused``, and sends nothing."""
     cloud = cloud or os.environ.get("OS_CLOUD", "")
-    config = _load(cloud, region)
+    with warnings.catch_warnings():
+        warnings.simplefilter("ignore")   # the SDK's deprecations, and verify: false, which the plan names
+        config = _load(cloud, region)
+        verify, identity = config.get_requests_verify_args()
     auth = config.get_auth_args()
     url = re.sub(r"/v(3|2\.0)$", "", str(auth.get("auth_url", "")).rstrip("/"))
     host = _host_of(url)
-    with warnings.catch_warnings():
-        warnings.simplefilter("ignore")   # about cacert with verify: false; the plan says that instead
-        verify, identity = config.get_requests_verify_args()
     if verify is True:
         verify = os.environ.get("REQUESTS_CA_BUNDLE") or True
     certificate, key = identity if isinstance(identity, tuple) else (identity or "", "")
@@ -103,11 +104,20 @@ def _load(cloud: str, region: str) -> Any:
 
 
 def _files(variable: str, default: str) -> list[str]:
-    """The file that the variable names, then the loader's own search path."""
+    """The file that the variable names, then the loader's own search path.
+
+    Raises yaml.YAMLError if the first that exists is invalid. The loader would silently take the next.
+    """
+    import yaml
     from openstack.config import loader
 
     named = os.environ.get(variable)
-    return [*([named] if named else []), *getattr(loader, default)]
+    files = [*([named] if named else []), *getattr(loader, default)]
+    for name in files:
+        with contextlib.suppress(OSError), open(name, "rb") as file:
+            yaml.safe_load(file)
+            break
+    return files
 
 
 def _ask_password(prompt: str | None = None) -> str:

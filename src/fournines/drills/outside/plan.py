@@ -33,7 +33,7 @@ from fournines.drills.run.jobs import job_settings
 from fournines.drills.run.tenant import check_options
 from fournines.errors import Refused
 
-UPLOAD_INTERVALS = 2.5    # an upload is several requests and leaves a deleted row, so it is rarer
+RARE_INTERVALS = 2.5      # for uploads, which are several requests, and logins, which cost Keystone a hash
 NETWORK_PERIOD_S = 1.0    # at most, for the paths that cost the APIs nothing
 LONGEST_S = 86400.0
 LEAST_BASELINE_S = 10.0
@@ -125,6 +125,9 @@ def plan_of(cloud: Cloud, options: ObserveOptions, *, may_ping: bool) -> Observe
     longest_s = options.within_s / PROBES_PER_TARGET
     period_s = options.interval_s or min(INTERVAL_S, longest_s)
     periods_s = dict.fromkeys((KEYSTONE, *cloud.listings), period_s)
+    rare_s = min(RARE_INTERVALS * period_s, longest_s)
+    if "scope" not in (cloud.keystone.auth or ()):   # an application credential's token cannot be exchanged
+        periods_s[KEYSTONE] = rare_s
     left_out = dict(cloud.left_out)
     creates: Counter[str] = Counter()
     flavors: Counter[str] = Counter()
@@ -135,7 +138,7 @@ def plan_of(cloud: Cloud, options: ObserveOptions, *, may_ping: bool) -> Observe
         if cloud.url(service_type) and (options.read_only or upload in options.skip):
             left_out[path] = "--read-only was given" if options.read_only else "--skip was given"
         elif cloud.url(service_type):
-            periods_s[path] = min(UPLOAD_INTERVALS * period_s, longest_s)
+            periods_s[path] = rare_s
             creates.update(needs)
 
     on_instance = _instance_paths(cloud, options.instance, left_out, may_ping=may_ping)

@@ -1,0 +1,87 @@
+"""``drill observe`` on the cloud example, as a member who knows nothing of Fournines."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+
+import pytest
+
+from fournines.drills.checkers.jobs import NOTHING_LEFT
+from lab.cloud import cloud_up, openstack
+from lab.controlplane import ControlPlane
+from lab.foreign_cloud.member import NAME, Member, assert_one_error, finish, member_of, read_until, rows_of
+
+KINDS = ("server", "volume", "volume snapshot", "image", "network", "router", "port", "floating ip",
+         "keypair")
+UNTIL_DONE = "until [ -e done ]; do sleep 1; done; rm done"
+NO_TENANT_PATHS = tuple(word for path in ("rpc", "server", "floating-ip", "volume", "transfer")
+                        for word in ("--skip", path))
+
+
+@pytest.fixture(scope="module")
+def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
+    with cloud_up(tmp_path_factory.mktemp("cloud")) as made:
+        made.wait_healthy()
+        yield made
+
+
+@pytest.fixture(scope="module")
+def member(plane: ControlPlane) -> Iterator[Member]:
+    with member_of(plane) as made:
+        yield made
+
+
+def project(member: Member) -> dict[str, object]:
+    return {kind: member.openstack("app", *kind.split(), "list") for kind in KINDS}
+
+
+def test_a_wrong_password_an_unknown_ca_and_a_full_quota_create_nothing(plane: ControlPlane,
+                                                                        member: Member) -> None:
+    before = project(member)
+    assert_one_error(finish(member.observe("typo")), "refuses the credentials")
+    assert_one_error(finish(member.observe("no-ca")), "is not trusted")
+    openstack(plane, "quota", "set", "--volumes", "0", NAME)
+    try:
+        assert_one_error(finish(member.observe("app", "--job", "volume")), "0 of 0 are in use")
+    finally:
+        openstack(plane, "quota", "set", "--volumes", "10", NAME)
+    assert project(member) == before
+
+
+def test_its_gaps_agree_with_those_of_a_drill(plane: ControlPlane, member: Member) -> None:
+    """Both watch the same power loss. Each has bounds for the same outage, so those must overlap."""
+    before = project(member)
+    with member.observe("app", "--interval", "3s", "--during", UNTIL_DONE) as observing:
+        try:
+            read_until(observing, "running: ")
+            drill = plane.run("drill", "run", "power-off-vip-holder", plane.file, *NO_TENANT_PATHS, "--json",
+                              timeout_s=2400)
+        finally:
+            (member.folder / "done").touch()
+        outside = finish(observing)
+    seen, measured = rows_of(outside), rows_of(drill)
+    for path in ("Glance list", "Cinder list", "Neutron list", "Nova list"):
+        # The member's run also spans the node's return. Each may miss a request's interval at both ends.
+        lower_s, upper_s = (max(measured[path][f"{gap}_{bound}_s"] for gap in ("gap", "return"))
+                            for bound in ("lower", "upper"))
+        slack_s = seen[path]["resolution_s"] + measured[path]["resolution_s"]
+        assert seen[path]["gap_lower_s"] <= upper_s + slack_s, path
+        assert lower_s <= seen[path]["gap_upper_s"] + slack_s, path
+    assert seen["image upload"]["lost"] == 0
+    assert project(member) == before
+
+
+def test_an_instance_and_the_jobs_leave_the_project_as_it_was(plane: ControlPlane, member: Member) -> None:
+    if NAME not in openstack(plane, "flavor", "list", "-fvalue", "-cName").split():
+        image = plane.run("lab", "guest-image").out.strip()
+        openstack(plane, "image", "create", "--public", "--disk-format", "raw", "--file", image, NAME)
+        openstack(plane, "flavor", "create", "--ram", "128", "--vcpus", "1", "--disk", "1", NAME)
+    before = project(member)
+    done = finish(member.observe("app", "--watch", "30s", "--interval", "3s", "--jobs", "--image", NAME,
+                                 "--flavor", NAME, "--ssh-user", "guest"))
+    assert rows_of(done)["volume write"]["lost"] == 0
+    result = json.loads(done.out)
+    assert [row["kind"] for row in result["jobs"]] == ["volume", "backup", "image", "server", "network"]
+    assert {verdict["question"]: verdict["truth"] for verdict in result["verdicts"]}[NOTHING_LEFT] == "true"
+    assert project(member) == before
