@@ -66,6 +66,10 @@ persistent_term:put(fournines_leaving, Turn),
 io:format("~s", [Turn]).
 """
 WAS_PARTITIONED = "was partitioned from the others, and all serve"
+MEMORY_ALARM = "has the only memory alarm, which blocks all publishers"
+START_FAILED = "failed to start after a pause, but its VM still runs"
+WITHOUT_TABLES = "has waited for tables"
+SYNCHRONIZING = "has been synchronizing Erlang's global names"
 
 
 @dataclass(frozen=True)
@@ -180,9 +184,9 @@ class Watch:
         if self.bad_polls >= CONFIRMATIONS and answer.serves_in_minority:
             return f"serves in a minority: it sees {answer.running} of {answer.members}"
         if self.bad_polls >= CONFIRMATIONS and memory_alarm:
-            return "has the only memory alarm, which blocks all publishers"
+            return MEMORY_ALARM
         if self.bad_polls >= CONFIRMATIONS and answer.failed:
-            return "failed to start after a pause, but its VM still runs"
+            return START_FAILED
         if self.bad_polls >= CONFIRMATIONS:
             return f"is paused, though it reaches {', '.join(sorted(answer.reached))} and outranks the rest"
         if self.successor_since_s is not None and now_s - self.successor_since_s >= AWAY_S:
@@ -199,10 +203,10 @@ class Watch:
         tables_available = answer.loading and 2 * answer.serving > len(self.brokers)
         self.loading_since_s = _since(self.loading_since_s, tables_available, now_s)
         if self.loading_since_s is not None and now_s - self.loading_since_s >= HUNG_S:
-            return f"has waited for tables for {now_s - self.loading_since_s:.0f} s, while a majority serves"
+            return f"{WITHOUT_TABLES} for {now_s - self.loading_since_s:.0f} s, while a majority serves"
         if self.syncing_since_s is not None and now_s - self.syncing_since_s >= HUNG_S:
             waited_s = now_s - self.syncing_since_s
-            return f"has been synchronizing Erlang's global names for {waited_s:.0f} s"
+            return f"{SYNCHRONIZING} for {waited_s:.0f} s"
         return ""
 
 
