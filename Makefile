@@ -29,7 +29,7 @@ help:
 	@echo "make tempest     run Tempest's smoke tests against the running lab; REGEX=... runs a subset"
 	@echo "make client      install the openstack client into $(BIN)"
 	@echo "make test        what CI runs: checks, unit tests and the quick lab tests"
-	@echo "make test-long   all other tests; AREA=a,b runs some areas, and AREA=list names them"
+	@echo "make test-long   all other tests; AREA=a,b runs some areas, and AREA=list gives their times"
 	@echo "make unit        checks and unit tests only"
 	@echo "make check       lint, types and import contracts"
 	@echo "make golden      regenerate the expected rendered files; review the diff"
@@ -59,7 +59,7 @@ test: python-packages
 	else echo "skipped: all tests in tests/lab"; fi
 
 test-long: python-packages
-	$(BIN)/pytest -m long --area "$$AREA" --durations 10
+	$(BIN)/pytest -m long --area "$$AREA" --record --durations 10
 
 unit: check
 	$(BIN)/pytest -m "not lab and not long" --numprocesses 2 --dist worksteal

@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 from hypothesis import HealthCheck, settings
 
+import results
 import selection
 from store_cluster import World
 
@@ -22,6 +23,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--golden-update", action="store_true", default=False,
                      help="regenerate the golden files; review the diff before committing")
     parser.addoption("--area", default="", help="run only these areas, separated by commas; see selection.py")
+    parser.addoption("--record", action="store_true", help="write each test's result to tests/results.json")
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -30,6 +32,10 @@ def pytest_configure(config: pytest.Config) -> None:
     signal.signal(signal.SIGINT, signal.default_int_handler)
     # Pacemaker's tools are in sbin, which is not on an ordinary user's PATH.
     os.environ["PATH"] += ":/usr/sbin:/sbin"
+    if config.getoption("--record"):
+        config.pluginmanager.register(results.Recorder(results.FILE, results.commit_of(config.rootpath)))
+    config.addinivalue_line("markers", "on_lab(name, area): runs on that shared lab of tests/lab/labs.py")
+    config.addinivalue_line("markers", "destroys_lab: leaves its shared lab unfit for other modules")
     config.addinivalue_line("markers",
                             "root: skipped without root, which namespaces and chown need")
     config.addinivalue_line(
@@ -41,7 +47,6 @@ def pytest_configure(config: pytest.Config) -> None:
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> Generator[None]:
     items[:] = selection.select(items, config.getoption("--area"))
     for item in items:
-        selection.mark(item)
         if item.get_closest_marker("root") and os.geteuid() != 0:
             item.add_marker(pytest.mark.skip(reason="needs root"))
     yield

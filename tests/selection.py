@@ -1,8 +1,8 @@
 """Decides which tests ``make test`` runs, and to which area of ``make test-long`` the others belong.
 
 A lab test is long unless it is marked ``quick``. A test without a lab is quick unless it is marked ``long``
-or is in ``REAL_TIME``. Tests that share a lab run on every release, or on those that ``only_on`` names, and
-are quick on the default release only.
+or is in ``REAL_TIME``. Tests of the lab ``controllers`` and of ``machines`` run on every release, or on those
+that ``only_on`` names, and are quick on the default release only.
 """
 
 from __future__ import annotations
@@ -11,18 +11,15 @@ from pathlib import Path
 
 import pytest
 
+import results
+
 LAB = Path(__file__).parent / "lab"
 RELEASES = ("2026.1", "2025.1", "zed")
-# Any other file or folder in tests/lab is an area of its own: test_bare_hosts.py is bare-hosts.
-AREAS = {
-    "three-controllers": "controllers",
-    **dict.fromkeys(("building", "control-groups", "requirements"), "machines"),
-    **dict.fromkeys(("active-passive", "arbitrator", "faulty-bmc", "services-together"), "pacemaker"),
-    **dict.fromkeys(("existing-data", "guide-two-node", "san", "shared-disk"), "storage"),
-    "planned-work": "upgrade",
-    "watchdog": "uml",
-    "replacing-pacemaker": "storage",
-}
+# A test of a shared lab is in that lab's area, unless its marker names another. Any other file or folder in
+# tests/lab is an area of its own, unless it is listed here: test_bare_hosts.py is bare-hosts.
+AREAS = dict.fromkeys(("building", "control-groups", "requirements", "shared-disk"), "machines")
+OWN_AREAS = {"optional_services/test_telemetry.py": "telemetry",
+             "release_upgrade/test_cloud.py": "release-upgrade-cloud"}
 # These run whole drills or real daemons against the clock. Each takes seconds, and a noisy host can fail it.
 REAL_TIME = {
     "drills/clients/test_probe_loop.py",
@@ -43,11 +40,20 @@ def release_of(item: pytest.Item) -> str:
     return item.callspec.params.get("release", RELEASES[0]) if hasattr(item, "callspec") else RELEASES[0]
 
 
+def lab_of(item: pytest.Item) -> str:
+    """The name of the shared lab, or an empty string."""
+    marker = item.get_closest_marker("on_lab")
+    return marker.args[0] if marker else ""
+
+
 def area_of(item: pytest.Item) -> str:
     if not is_lab(item):
         return "no-lab"
-    name = item.path.relative_to(LAB).parts[0].removeprefix("test_").removesuffix(".py").replace("_", "-")
-    area = AREAS.get(name, name)
+    if marker := item.get_closest_marker("on_lab"):
+        area = marker.kwargs.get("area", lab_of(item))
+    else:
+        name = item.path.relative_to(LAB).parts[0].removeprefix("test_").removesuffix(".py").replace("_", "-")
+        area = OWN_AREAS.get(item.path.relative_to(LAB).as_posix(), AREAS.get(name, name))
     return area if release_of(item) == RELEASES[0] else f"{area}-{release_of(item)}"
 
 
@@ -66,16 +72,37 @@ def mark(item: pytest.Item) -> None:
 
 
 def select(items: list[pytest.Item], areas: str) -> list[pytest.Item]:
-    """``areas`` is a comma-separated list, or empty for all."""
+    """Mark the tests, and return those of ``areas``: a comma-separated list, or empty for all."""
     items = [item for item in items if applies(item)]
+    for item in items:
+        mark(item)
     desired, known = set(filter(None, areas.split(","))), {area_of(item) for item in items}
     if desired == {"list"}:
-        pytest.exit(f"areas: {', '.join(sorted(known))}", returncode=0)
+        print(f"\n{listing(items, results.read())}")
+        pytest.exit("listed the areas", returncode=0)
     if desired - known:
         raise pytest.UsageError(f"unknown area in {areas}; choose from: {', '.join(sorted(known))}")
     return [item for item in items if not desired or area_of(item) in desired]
 
 
+def listing(items: list[pytest.Item], recorded: results.Results) -> str:
+    """A line for each area, with its lab and its recorded time."""
+    by_area: dict[str, list[pytest.Item]] = {}
+    for item in items:
+        if item.get_closest_marker("long"):
+            by_area.setdefault(area_of(item), []).append(item)
+    lines = [f"{'area':32}{'lab':20}last run"]
+    for area, tests in sorted(by_area.items()):
+        labs = {lab_of(test) or ("its own" if is_lab(test) else "none") for test in tests}
+        summary = results.summary([test.nodeid for test in tests], recorded)
+        lines.append(f"{area:32}{', '.join(sorted(labs)):20}{summary}")
+    return "\n".join(lines)
+
+
 def order(item: pytest.Item) -> tuple[object, ...]:
-    """Lab tests come last and in source order, grouped so that each lab is built once."""
-    return (1, area_of(item), item.path.parts, item.location[1]) if is_lab(item) else (0,)
+    """Lab tests come last, grouped so that a lab is built as seldom as possible, and else in source order."""
+    if not is_lab(item):
+        return (0,)
+    destroys = item.get_closest_marker("destroys_lab") is not None
+    return (1, lab_of(item), RELEASES.index(release_of(item)), destroys, area_of(item), item.path.parts,
+            item.location[1])

@@ -5,19 +5,12 @@ from __future__ import annotations
 import json
 import subprocess
 import time
-from contextlib import AbstractContextManager
-from pathlib import Path
 
-from lab.controlplane import EXAMPLE, ControlPlane, up_and_applied
+from lab.controlplane import ControlPlane
 
 THIRD_COMPUTE = ("\nlayers:", "\n  - {name: cmp3, roles: [compute], rack: r3, management: 192.168.52.23, "
                               "tunnel: 10.0.53.23}\nlayers:")
 BOOT_ID = "cat /proc/sys/kernel/random/boot_id"
-RENAMED = {"cluster: cloud": "cluster: cloudtest"}
-
-
-def cloud_up(folder: Path) -> AbstractContextManager[ControlPlane]:
-    return up_and_applied(folder, EXAMPLE.with_name("cloud.yaml"), RENAMED)
 
 
 def openstack(plane: ControlPlane, *words: str) -> str:

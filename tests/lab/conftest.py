@@ -5,9 +5,11 @@ from __future__ import annotations
 import json
 import socket
 import time
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from contextlib import contextmanager
+from functools import partial
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import pytest
 
@@ -20,9 +22,15 @@ from fournines.lab.network.bridges import fabric_socket
 from fournines.lab.process import run
 from fournines.lab.requirements import findings
 from lab_cluster import small_cluster
-from selection import RELEASES
+from selection import RELEASES, lab_of
+
+if TYPE_CHECKING:
+    from lab.controlplane import ControlPlane
+    from lab.holder import Holder
 
 TIMEOUT_S = 120.0   # for operations that take a second on an idle host
+_HOLDER: pytest.StashKey[Holder] = pytest.StashKey()
+_FAILED: pytest.StashKey[bool] = pytest.StashKey()
 
 
 @pytest.fixture(scope="session")
@@ -32,10 +40,79 @@ def can_host() -> None:
         pytest.skip("; ".join(finding.summary for finding in problems))
 
 
-@pytest.fixture(scope="session", params=RELEASES)
+@pytest.fixture(scope="session")
 def release(request: pytest.FixtureRequest) -> str:
-    """A lab fixture that depends on this is built once for each OpenStack release."""
-    return request.param
+    """A test that depends on this runs once for each OpenStack release, unless its shared lab has one."""
+    return getattr(request, "param", RELEASES[0])
+
+
+def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
+    from lab.labs import BY_RELEASE, LABS  # it imports this module
+
+    name = lab_of(metafunc.definition)
+    if name and name not in LABS:
+        pytest.fail(f"there is no lab {name}; choose from: {', '.join(LABS)}", pytrace=False)
+    if "release" in metafunc.fixturenames and (not name or name in BY_RELEASE):
+        metafunc.parametrize("release", RELEASES, indirect=True)
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_setup(item: pytest.Item) -> None:
+    """One lab at a time: a test that names no shared lab may boot its own machines."""
+    if not lab_of(item) and _HOLDER in item.config.stash:
+        item.config.stash[_HOLDER].take_down()
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestReport, pytest.TestReport]:
+    report = yield
+    if report.failed:
+        item.stash[_FAILED] = True
+    return report
+
+
+@pytest.fixture(scope="session")
+def holder(pytestconfig: pytest.Config, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Holder]:
+    from lab.holder import Holder, built  # it imports this module
+
+    pytestconfig.stash[_HOLDER] = held = Holder(partial(built, tmp_path_factory.mktemp))
+    yield held
+    held.take_down()
+
+
+@pytest.fixture(scope="module")
+def plane(request: pytest.FixtureRequest, holder: Holder, release: str) -> ControlPlane:
+    """The shared lab that the module names: applied and healthy."""
+    if not lab_of(request.node):
+        pytest.fail("name a lab of tests/lab/labs.py: pytestmark = pytest.mark.on_lab(NAME)", pytrace=False)
+    return holder.get(lab_of(request.node), release)
+
+
+@pytest.fixture(autouse=True)
+def _lab_in_order(request: pytest.FixtureRequest) -> Iterator[None]:
+    """Undo a test's edits of the cluster file and its faults. A long or failed test also ends with verify."""
+    from lab.holder import put_back
+    from lab.labs import LABS
+
+    test = request.node
+    if not lab_of(test) or "plane" not in request.fixturenames:
+        yield
+        return
+    held, shared = request.getfixturevalue("holder"), request.getfixturevalue("plane")
+    if held.broken_by:
+        pytest.fail(f"the lab is not healthy since {held.broken_by}", pytrace=False)
+    if test.get_closest_marker("destroys_lab"):
+        held.is_spent = True
+        yield
+        return
+    text = shared.file.read_text()
+    yield
+    try:
+        put_back(shared, text, LABS[lab_of(test)].healthy_within_s,
+                 verify=_FAILED in test.stash or test.get_closest_marker("long") is not None)
+    except Exception:
+        held.is_spent, held.broken_by = True, test.nodeid
+        raise
 
 
 @contextmanager

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import shlex
+import ssl
 import subprocess
 import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
@@ -16,10 +18,12 @@ from fournines.api.context import open_cluster
 from fournines.cluster.identity import identity_file
 from fournines.cluster.secrets import open_store
 from fournines.drills.analysis.evaluate import HEALTHY_AGAIN
+from fournines.engine.environment import wheels
 from fournines.errors import CommandFailed
 from fournines.lab.drivers.driver import Power
 from fournines.lab.lab import Lab
 from fournines.lab.paths import Paths
+from fournines.layers import tls
 from fournines.layers.ceph.artifacts import OSD_FILE
 from lab.conftest import on
 from selection import RELEASES
@@ -27,6 +31,7 @@ from selection import RELEASES
 EXAMPLE = Path(__file__).resolve().parents[2] / "examples" / "three-controllers.yaml"
 HEALTHY_TIMEOUT_S = 600.0
 DEPLOY_TIMEOUT_S = 7200.0
+_CACHE = str(wheels.cache().parents[1])   # the user's, or each lab would download the wheels again
 Event = dict[str, object]
 
 
@@ -71,12 +76,16 @@ class ControlPlane:
         opened = open_cluster(self.file)
         return opened.secrets(open_store(opened.state / "secrets.age", identity_file({}, self.file.parent)))
 
+    def tls_context(self) -> ssl.SSLContext:
+        """For a client that trusts the cluster's CA."""
+        return ssl.create_default_context(cadata=tls.authority(self.secrets()))
+
     def start(self, *argv: str | Path, within: Sequence[str] = ()) -> subprocess.Popen[str]:
         """Start a command, which the caller must stop. ``within`` is a command prefix."""
         command = Path(sys.executable).with_name("fournines")
         return subprocess.Popen([*within, command, *map(str, argv)], cwd=self.file.parent,
                                 stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
-                                env={**os.environ, "HOME": str(self.file.parent)})
+                                env={**os.environ, "HOME": str(self.file.parent), "XDG_CACHE_HOME": _CACHE})
 
     def run(self, *argv: str | Path, within: Sequence[str] = (), timeout_s: float = 1200.0) -> Done:
         """Run a command to completion."""
@@ -182,6 +191,11 @@ def up_and_applied(folder: Path, example: Path, changes: Mapping[str, str],
             write_files(file.parent)
         file.write_text(text)
     made = ControlPlane(file)
+    (name,) = re.findall(r"(?m)^cluster: (\S+)", text)
+    assert open_cluster(file).cluster.name == name, f"{file} is not of the lab {name}: choose another folder"
+    if not reapply and file.with_name("applied").exists():
+        yield made
+        return
     try:
         if bare or before is not None:
             booted = made.run("lab", "up", "--machines-only", *["--bare"] * bare, file,
@@ -189,11 +203,10 @@ def up_and_applied(folder: Path, example: Path, changes: Mapping[str, str],
             assert booted.code == 0, booted.out + booted.err
         if before is not None:
             before(made.lab)
-        if reapply or not file.with_name("applied").exists():
-            up = (made.run("apply", *made.over_ssh, timeout_s=DEPLOY_TIMEOUT_S) if bare
-                  else made.run("lab", "up", file, timeout_s=DEPLOY_TIMEOUT_S))
-            assert up.code == 0, up.out + up.err
-            file.with_name("applied").touch()
+        up = (made.run("apply", *made.over_ssh, timeout_s=DEPLOY_TIMEOUT_S) if bare
+              else made.run("lab", "up", file, timeout_s=DEPLOY_TIMEOUT_S))
+        assert up.code == 0, up.out + up.err
+        file.with_name("applied").touch()
         yield made
     finally:
         assert kept or made.run("lab", "down", file).code == 0

@@ -8,6 +8,7 @@ from pathlib import Path
 
 from fournines.api.context import open_cluster
 from fournines.lab.process import run
+from fournines.layers import tls
 from lab.controlplane import ControlPlane
 
 SCRIPT = Path(__file__).with_name("ordinary_clients_on_node.py").read_text()
@@ -22,7 +23,8 @@ def run_cases(plane: ControlPlane) -> dict[str, dict]:
         argv = plane.lab.machine(node).enter_argv(release.command("python3", "-c", SCRIPT, *arguments))
         return json.loads(run(argv, timeout_s=300.0).output.splitlines()[-1])
 
-    cases = {"rpc": ("ctl1", "rpc"), "keep-alive": ("ctl2", "keep-alive", MEMBER, VIP),
+    urls = (f"http://{MEMBER}:5000", f"{open_cluster(plane.file).cluster.tls.scheme}://{VIP}:5000")
+    cases = {"rpc": ("ctl1", "rpc"), "keep-alive": ("ctl2", "keep-alive", tls.CA, *urls),
              "slow-statement": ("ctl3", "slow-statement", str(SLOW_STATEMENT_S))}
     with ThreadPoolExecutor() as pool:
         reports = {name: pool.submit(report, *arguments) for name, arguments in cases.items()}

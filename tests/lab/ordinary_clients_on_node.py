@@ -51,16 +51,16 @@ def rpc():
     os._exit(0)   # oslo.messaging's threads would keep the process alive
 
 
-def keep_alive(*hosts):
+def keep_alive(ca, *urls):
     """Send requests that HAProxy does not retry, back to back on one session. Counts the outcomes."""
     import requests
 
     outcomes = {}
-    for host in hosts:
+    for url in urls:
         with requests.Session() as session:
             for _ in range(200):
                 try:
-                    outcome = session.delete(f"http://{host}:5000/v3/auth/tokens", timeout=60).status_code
+                    outcome = session.delete(f"{url}/v3/auth/tokens", timeout=60, verify=ca).status_code
                 except requests.ConnectionError:
                     outcome = "no answer"
                 outcomes[outcome] = outcomes.get(outcome, 0) + 1
@@ -77,7 +77,8 @@ def slow_statement(seconds):
     config = configparser.RawConfigParser(strict=False)
     config.read("/etc/keystone/keystone.conf")
     url = urllib.parse.urlsplit(config.get("database", "connection"))
-    holder = pymysql.connect(host=url.hostname, user=url.username, database="keystone",
+    ca = urllib.parse.parse_qs(url.query).get("ssl_ca", [None])[0]
+    holder = pymysql.connect(host=url.hostname, user=url.username, database="keystone", ssl_ca=ca,
                              password=urllib.parse.unquote(url.password)).cursor()
     holder.execute("LOCK TABLES trust WRITE")
     command = subprocess.Popen(["runuser", "-u", "keystone", "--", "keystone-manage", "trust_flush"],

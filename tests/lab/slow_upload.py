@@ -5,8 +5,10 @@ from __future__ import annotations
 import http.client
 import json
 import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator
+from contextlib import closing, contextmanager
 
+from fournines.api.context import open_cluster
 from fournines.lab.lab import Lab
 from fournines.lab.process import run
 from fournines.layers.api.records import DRILL_PROJECT, DRILL_SECRET, DRILL_USER
@@ -14,14 +16,27 @@ from fournines.layers.api.services.glance import IMAGES
 from fournines.layers.api.services.glance import PORT as GLANCE
 from fournines.layers.api.settings import IDENTITY_PORT
 from lab.conftest import connect
+from lab.controlplane import ControlPlane
 
 PART, PARTS, PAUSE_S = b"part " * 200, 30, 0.2
 
 
-def api_request(lab, address, port, method, path, body, headers):
+@contextmanager
+def api_client(plane: ControlPlane, address: str, port: int) -> Iterator[http.client.HTTPConnection]:
+    """A connection to a VIP, with TLS if the cluster has it, or in plain text to a member."""
+    cluster = open_cluster(plane.file).cluster
+    has_tls = cluster.tls.apis and address in {str(vip.address) for vip in cluster.vips.values()}
+    context = plane.tls_context() if has_tls else None
+    with closing(http.client.HTTPConnection(address, port)) as client:
+        client.sock = connect(plane.lab, address, port)
+        if context:
+            client.sock = context.wrap_socket(client.sock, server_hostname=address)
+        yield client
+
+
+def api_request(plane, address, port, method, path, body, headers):
     """The response's headers and fields. The request must succeed."""
-    client = http.client.HTTPConnection(address, port)
-    with connect(lab, address, port) as client.sock:
+    with api_client(plane, address, port) as client:
         client.request(method, path, json.dumps(body) if isinstance(body, dict) else body, dict(headers))
         answer = client.getresponse()
         said = answer.read()
@@ -30,23 +45,22 @@ def api_request(lab, address, port, method, path, body, headers):
     return told | (json.loads(said) if said else {})
 
 
-def new_image(lab, address, secrets):
+def new_image(plane, address):
     """The path of a new image without data, and the headers that authenticate its owner."""
     domain, kind = {"id": "default"}, {"Content-Type": "application/json"}
     login = {"auth": {"identity": {"methods": ["password"], "password": {"user": {
-        "name": DRILL_USER, "domain": domain, "password": secrets[DRILL_SECRET]}}},
+        "name": DRILL_USER, "domain": domain, "password": plane.secrets()[DRILL_SECRET]}}},
         "scope": {"project": {"name": DRILL_PROJECT, "domain": domain}}}}
-    token = api_request(lab, address, IDENTITY_PORT, "POST", "/v3/auth/tokens", login, kind)
+    token = api_request(plane, address, IDENTITY_PORT, "POST", "/v3/auth/tokens", login, kind)
     signed = {"X-Auth-Token": token["x-subject-token"]}
-    made = api_request(lab, address, GLANCE, "POST", "/v2/images",
+    made = api_request(plane, address, GLANCE, "POST", "/v2/images",
                        {"name": "slow", "disk_format": "raw", "container_format": "bare"}, {**signed, **kind})
     return f"/v2/images/{made['id']}", signed
 
 
-def uploaded_slowly(lab: Lab, address: str, secrets: Mapping[str, str],
-                    meanwhile: Callable[[str], None]) -> str:
+def uploaded_slowly(plane: ControlPlane, address: str, meanwhile: Callable[[str], None]) -> str:
     """The status of an image after a slow upload. ``meanwhile`` is called with its id during the upload."""
-    image, signed = new_image(lab, address, secrets)
+    image, signed = new_image(plane, address)
 
     def parts() -> Iterator[bytes]:
         yield PART
@@ -55,10 +69,10 @@ def uploaded_slowly(lab: Lab, address: str, secrets: Mapping[str, str],
             yield PART
             time.sleep(PAUSE_S)
 
-    api_request(lab, address, GLANCE, "PUT", f"{image}/file", parts(),
+    api_request(plane, address, GLANCE, "PUT", f"{image}/file", parts(),
                 {**signed, "Content-Type": "application/octet-stream"})
-    state = api_request(lab, address, GLANCE, "GET", image, None, signed)["status"]
-    api_request(lab, address, GLANCE, "DELETE", image, None, signed)
+    state = api_request(plane, address, GLANCE, "GET", image, None, signed)["status"]
+    api_request(plane, address, GLANCE, "DELETE", image, None, signed)
     return state
 
 

@@ -7,13 +7,14 @@ import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing
-from http.client import HTTPConnection
 
 import pymysql
 
+from fournines.api.context import open_cluster
+from fournines.layers import backends
 from fournines.layers.database import DRILL
 from lab.conftest import connect
-from lab.slow_upload import api_request, new_image
+from lab.slow_upload import api_client, api_request, new_image
 
 VIP, NODES = "192.168.42.101", ("ctl1", "ctl2", "ctl3")
 PAUSE_S, CUT_S = 8, 10
@@ -21,7 +22,10 @@ SIZE = 32 << 20   # more than the socket buffers between the server and the clie
 
 
 def sql(plane, read_timeout_s=120):
-    connection = pymysql.connect(user=DRILL.user, password=plane.secrets()[DRILL.secret],
+    context = plane.tls_context() if backends.uses_tls(open_cluster(plane.file).cluster) else None
+    if context:
+        context.check_hostname = False   # HAProxy passes the connection on to one of the members
+    connection = pymysql.connect(user=DRILL.user, password=plane.secrets()[DRILL.secret], ssl=context,
                                  database=DRILL.database, defer_connect=True, read_timeout=read_timeout_s)
     connection.connect(connect(plane.lab, VIP, 3306))
     return connection
@@ -29,17 +33,15 @@ def sql(plane, read_timeout_s=120):
 
 def paused_download(plane):
     """The number of bytes that arrive when the reader of an image pauses."""
-    lab = plane.lab
-    image, signed = new_image(lab, VIP, plane.secrets())
-    api_request(lab, VIP, 9292, "PUT", f"{image}/file", os.urandom(SIZE),
+    image, signed = new_image(plane, VIP)
+    api_request(plane, VIP, 9292, "PUT", f"{image}/file", os.urandom(SIZE),
                 {**signed, "Content-Type": "application/octet-stream"})
-    client = HTTPConnection(VIP, 9292)
-    with connect(lab, VIP, 9292) as client.sock:
+    with api_client(plane, VIP, 9292) as client:
         client.request("GET", f"{image}/file", headers=signed)
         with client.getresponse() as response:
             time.sleep(PAUSE_S)
             received = len(response.read())
-    api_request(lab, VIP, 9292, "DELETE", image, None, signed)
+    api_request(plane, VIP, 9292, "DELETE", image, None, signed)
     return received
 
 

@@ -1,15 +1,13 @@
 """Pacemaker with a single VIP, whose holder is lost, fenced and returns. test_services_together.py has the
 rest of the example.
 
-Fencing uses the stock fence_redfish and the lab's BMC, over TLS. All tests share one cluster and leave it
-healthy. The recovery target is longer than the example's, because the lab host is busy.
+Fencing uses the stock fence_redfish and the lab's BMC, over TLS.
 """
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterator, Sequence
-from pathlib import Path
+from collections.abc import Sequence
 
 import pytest
 
@@ -18,23 +16,13 @@ from fournines.api.context import open_cluster
 from fournines.drills.observe.node_sampler import COROSYNC
 from fournines.drills.observe.sampling import sampling
 from lab.conftest import eventually, on
-from lab.controlplane import ControlPlane, one_at_a_time, up_and_applied
+from lab.controlplane import ControlPlane, one_at_a_time
 
-EXAMPLE = Path(__file__).resolve().parents[2] / "examples" / "three-node-active-passive-zed.yaml"
+pytestmark = pytest.mark.on_lab("pacemaker")
+
 NODES = ("node1", "node2", "node3")
 ADDRESS = "192.168.42.101"
 RESTART = "membership: restart corosync.service"
-
-
-@pytest.fixture(scope="module")
-def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
-    """The example's membership layer alone, booted and applied."""
-    example = EXAMPLE.read_text()
-    others = example[example.index("  database:"):example.index("  membership:")]
-    changes = {"cluster: active-passive": "cluster: actpass", "recover_within: 20s": "recover_within: 30s",
-               "  api:      192.168.42.103": "# ", others: ""}
-    with up_and_applied(tmp_path_factory.mktemp("plane"), EXAMPLE, changes) as made:
-        yield made
 
 
 def holders(plane: ControlPlane) -> list[str]:

@@ -7,8 +7,12 @@ import re
 import secrets
 from collections import Counter
 
-from lab.cloud import cloud_up, openstack
+import pytest
+
+from lab.cloud import openstack
 from lab.controlplane import ControlPlane
+
+pytestmark = pytest.mark.on_lab("cloud")
 
 
 def succeed(plane: ControlPlane, *argv: str) -> str:
@@ -29,30 +33,29 @@ def running(plane: ControlPlane, *options: str) -> Counter[str]:
                              "--no-name-lookup", "--status=ACTIVE", "-fvalue", "-cHost").split())
 
 
-def test_fournines_does_not_need_the_administrators_password(can_host, tmp_path) -> None:
+def test_fournines_does_not_need_the_administrators_password(plane: ControlPlane) -> None:
     password = secrets.token_hex(12)
     changed = f"--os-password={password}"
-    with cloud_up(tmp_path) as plane:
-        before = running(plane)
-        compute = min(before, key=before.get, default="cmp1")
-        openstack(plane, "user", "set", "--password", password, "admin")
-        try:
-            checked = json.loads(succeed(plane, "verify", "--json", "--wait=2m"))
-            assert [each["holds"] for each in checked if "its own account" in each["invariant"]] == [True]
-            succeed(plane, "node", "drain", compute)
-            after = running(plane, changed)
-            succeed(plane, "node", "resume", compute)
-            assert (after[compute], after.total()) == (0, before.total())
+    before = running(plane)
+    compute = min(before, key=before.get, default="cmp1")
+    openstack(plane, "user", "set", "--password", password, "admin")
+    try:
+        checked = json.loads(succeed(plane, "verify", "--json", "--wait=2m"))
+        assert [each["holds"] for each in checked if "its own account" in each["invariant"]] == [True]
+        succeed(plane, "node", "drain", compute)
+        after = running(plane, changed)
+        succeed(plane, "node", "resume", compute)
+        assert (after[compute], after.total()) == (0, before.total())
 
-            # This makes the apply bootstrap Keystone, as a new VIP would.
-            users = openstack(plane, changed, "user", "list", "--long", "-fvalue", "-cName", "-cEnabled")
-            (own,) = re.findall(r"^(fournines\S*) True$", users, re.MULTILINE)
-            openstack(plane, changed, "user", "set", "--password", password, own)
-            assert "api: bootstrap Keystone" in succeed(plane, "apply", "--json")
-            assert (logs_in(plane), logs_in(plane, changed)) == (False, True)
-        except BaseException:
-            openstack(plane, changed, "user", "set", "--password", plane.secrets()["api.admin"], "admin")
-            raise
+        # This makes the apply bootstrap Keystone, as a new VIP would.
+        users = openstack(plane, changed, "user", "list", "--long", "-fvalue", "-cName", "-cEnabled")
+        (own,) = re.findall(r"^(fournines\S*) True$", users, re.MULTILINE)
+        openstack(plane, changed, "user", "set", "--password", password, own)
+        assert "api: bootstrap Keystone" in succeed(plane, "apply", "--json")
+        assert (logs_in(plane), logs_in(plane, changed)) == (False, True)
+    except BaseException:
+        openstack(plane, changed, "user", "set", "--password", plane.secrets()["api.admin"], "admin")
+        raise
 
-        succeed(plane, "rotate", "admin", "--yes")
-        assert (logs_in(plane), logs_in(plane, changed)) == (True, False)
+    succeed(plane, "rotate", "admin", "--yes")
+    assert (logs_in(plane), logs_in(plane, changed)) == (True, False)

@@ -1,23 +1,23 @@
-"""Back up, reinstall every controller and restore, on the default release and from Zed to 2025.1."""
+"""Back up, reinstall every controller and restore."""
 
 from __future__ import annotations
 
 import json
 import random
 import shutil
-from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
 from fournines.lab.paths import Paths
 from lab.conftest import on
-from lab.controlplane import EXAMPLE, ControlPlane, kill_once, up_and_applied
+from lab.controlplane import ControlPlane, kill_once
+
+pytestmark = pytest.mark.on_lab("backup")
 
 CONTROLLERS = ("ctl1", "ctl2", "ctl3")
 IMAGE = random.Random(1).randbytes(20 << 20)  # noqa: S311 - more than one piece of the archive
 AS_ADA = ("--os-username", "ada", "--os-password", "pässwörd 1", "--os-project-name", "analytics")
-SCHEDULE = "  backup: {keep: 2, copy: [cp, '{}', /srv/copied]}\n  cache:"
 
 
 def openstack(plane: ControlPlane, *words: str | Path) -> str:
@@ -54,52 +54,51 @@ def state(plane: ControlPlane) -> dict[str, object]:
             "ec2": openstack(plane, *AS_ADA, "ec2", "credentials", "list", "-fvalue")}
 
 
-class TestOneRelease:
-    """One lab serves these tests, in this order."""
+@pytest.fixture(scope="module", autouse=True)
+def _populated(plane: ControlPlane) -> None:
+    if "analytics" not in openstack(plane, "project", "list"):
+        populate(plane)
 
-    @pytest.fixture(scope="class")
-    @classmethod
-    def plane(cls, can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
-        with up_and_applied(tmp_path_factory.mktemp("backup"), EXAMPLE,
-                            {"cluster: demo": "cluster: backups", "  cache:": SCHEDULE}) as made:
-            populate(made)
-            yield made
 
-    def test_a_restore_killed_halfway_brings_users_and_images_back(self, plane: ControlPlane) -> None:
-        before = state(plane)
-        plane.under_load("fournines backup --output taken.tar.age")
-        refused = plane.run("restore", "taken.tar.age", "--yes")
-        assert (refused.code, "these hold data" in refused.err) == (1, True)
+def test_a_restore_killed_halfway_brings_users_and_images_back(plane: ControlPlane, tmp_path: Path) -> None:
+    before, archive = state(plane), tmp_path / "taken.tar.age"
+    plane.under_load(f"fournines backup --output {archive}")
+    refused = plane.run("restore", archive, "--yes")
+    assert (refused.code, "these hold data" in refused.err) == (1, True)
 
-        succeed(plane, "lab", "reinstall", *CONTROLLERS)
-        kill_once(plane.start("restore", "taken.tar.age", "--yes", "--json"),
-                  lambda event: str(event.get("title")).startswith("load the image files"))
-        assert "has not finished loading" in plane.run("apply").err
-        succeed(plane, "restore", "taken.tar.age", "--yes")
+    succeed(plane, "lab", "reinstall", *CONTROLLERS)
+    kill_once(plane.start("restore", archive, "--yes", "--json"),
+              lambda event: str(event.get("title")).startswith("load the image files"))
+    assert "has not finished loading" in plane.run("apply").err
+    succeed(plane, "restore", archive, "--yes")
 
-        assert state(plane) == before
-        plane.assert_no_plan()
+    assert state(plane) == before
+    plane.assert_no_plan()
 
-    def test_scheduled_backups_are_pruned_and_watched(self, plane: ControlPlane) -> None:
-        for _ in range(3):
-            on(plane.lab, "ctl1", "systemctl", "start", "fournines-backup.service")
-        assert len(on(plane.lab, "ctl1", "ls", "-A", "/var/backups/fournines").split()) == 2
-        assert not_holding(plane) == []
-        for node in CONTROLLERS:
-            on(plane.lab, node, "sh", "-c", "date -d '2 days ago' +%s >/var/lib/fournines/last-backup")
-        assert not_holding(plane) == ["the last backup is at most 36 hours old"]
 
-    def test_a_scheduled_backup_also_brings_the_operators_files_back(self, plane: ControlPlane) -> None:
-        before, text = state(plane), plane.file.read_text()
-        shutil.copy(Paths().lab("backups").node("ctl1").srv / "copied", plane.file.parent / "copied")
-        succeed(plane, "lab", "reinstall", *CONTROLLERS)
-        shutil.rmtree(plane.file.parent / ".fournines")
-        plane.file.unlink()
+def test_scheduled_backups_are_pruned_and_watched(plane: ControlPlane) -> None:
+    for _ in range(3):
+        on(plane.lab, "ctl1", "systemctl", "start", "fournines-backup.service")
+    assert len(on(plane.lab, "ctl1", "ls", "-A", "/var/backups/fournines").split()) == 2
+    assert not_holding(plane) == []
+    for node in CONTROLLERS:
+        on(plane.lab, node, "sh", "-c", "date -d '2 days ago' +%s >/var/lib/fournines/last-backup")
+    assert not_holding(plane) == ["the last backup is at most 36 hours old"]
+    on(plane.lab, "ctl1", "systemctl", "start", "fournines-backup.service")
 
-        succeed(plane, "restore", "copied", plane.file, "--yes")
 
-        assert plane.file.read_text() == text
-        assert state(plane) == before
+def test_a_scheduled_backup_also_brings_the_operators_files_back(plane: ControlPlane) -> None:
+    before, text = state(plane), plane.file.read_text()
+    on(plane.lab, "ctl1", "systemctl", "start", "fournines-backup.service")
+    shutil.copy(Paths().lab("backups").node("ctl1").srv / "copied", plane.file.parent / "copied")
+    succeed(plane, "lab", "reinstall", *CONTROLLERS)
+    shutil.rmtree(plane.file.parent / ".fournines")
+    plane.file.unlink()
+
+    succeed(plane, "restore", "copied", plane.file, "--yes")
+
+    assert plane.file.read_text() == text
+    assert state(plane) == before
 
 
 def not_holding(plane: ControlPlane) -> list[str]:
@@ -107,19 +106,3 @@ def not_holding(plane: ControlPlane) -> list[str]:
     assert said.code == 0, said.out
     return [each["invariant"] for each in json.loads(said.out) if "backup" in each["invariant"]
             and not each["holds"]]
-
-
-def test_keystone_and_glance_move_from_zed_to_2025_1(can_host: None, tmp_path: Path) -> None:
-    with up_and_applied(tmp_path, EXAMPLE.with_name("three-controllers-zed.yaml"),
-                        {"cluster: demo": "cluster: migration"}) as plane:
-        populate(plane)
-        before = state(plane)
-        succeed(plane, "backup", "--output", "zed.tar.age")
-        succeed(plane, "lab", "down", plane.file)
-        plane.change("release: zed", "release: 2025.1")
-        succeed(plane, "lab", "up", "--machines-only", plane.file)
-
-        succeed(plane, "restore", "zed.tar.age", "--yes")
-
-        assert state(plane) == before
-        plane.assert_no_plan()

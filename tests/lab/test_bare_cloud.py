@@ -12,10 +12,11 @@ from pathlib import Path
 import pytest
 
 from fournines.api.context import open_cluster
-from lab.cloud import RENAMED, create_instance, in_guest, openstack
+from lab.cloud import create_instance, in_guest, openstack
 from lab.conftest import on
 from lab.controlplane import EXAMPLE, ControlPlane, up_and_applied
 from lab.exposure import undocumented
+from lab.labs import LABS
 from tls_cluster import write_own
 
 NAMES = {"public": "cloud.example.org", "internal": "api.internal.example.org"}
@@ -23,7 +24,7 @@ OWN = "".join(f"\n  {each}: {{certificate: {each}/cloud.pem, key: {each}/cloud.k
               for each in NAMES)
 CONFIG = "config:\n  neutron: {ovn: {dns_servers: [192.0.2.53]}}\n  nova: {quota: {key_pairs: 7}}"
 CHANGES = {
-    **RENAMED,
+    **LABS["cloud"].changes,
     "internal: 192.168.52.101": f"internal: {{address: 192.168.52.101, fqdn: {NAMES['internal']}}}",
     "tls: {}": f"tls:{OWN}\n{CONFIG}",
 }

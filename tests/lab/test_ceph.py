@@ -1,43 +1,26 @@
-"""Ceph on three nodes with file-backed OSDs. One lab serves all tests, in this order."""
+"""Ceph on three nodes with file-backed OSDs."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 
 from lab.conftest import on
-from lab.controlplane import ControlPlane, one_at_a_time, up_and_applied
+from lab.controlplane import ControlPlane, one_at_a_time
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.on_lab("ceph")
 
-FILE = """
-cluster: cephtest
-release: 2025.1
-recovery: {recover_within: 30s}
-networks:
-  management:  {cidr: 192.168.42.0/24}
-  replication: {cidr: 10.0.42.0/24}
-nodes:
-  - {name: ctl1, roles: [controller, storage], management: 192.168.42.11, replication: 10.0.42.11, rack: r1}
-  - {name: ctl2, roles: [controller, storage], management: 192.168.42.12, replication: 10.0.42.12, rack: r2}
-  - {name: ctl3, roles: [controller, storage], management: 192.168.42.13, replication: 10.0.42.13, rack: r3}
-layers:
-  host: {}
-  ceph:
-    file_size: 4GiB
-    clients:
-      - {user: tester, pools: [volumes], read_only_pools: [images], nodes: [ctl1, ctl2, ctl3], group: root}
-"""
+
 ACCESS = ("python3", "/usr/lib/fournines/ceph_query.py", "access")
 
 
-@pytest.fixture(scope="module")
-def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
-    folder = tmp_path_factory.mktemp("ceph")
-    (folder / "template.yaml").write_text(FILE)
-    with up_and_applied(folder, folder / "template.yaml", {}) as made:
-        yield made
+@pytest.fixture(autouse=True)
+def _without_images(plane: ControlPlane) -> Iterator[None]:
+    yield
+    for name in on(plane.lab, "ctl1", "timeout", "60", "rbd", "ls", "volumes").split():
+        on(plane.lab, "ctl1", "rbd", "--no-progress", "rm", f"volumes/{name}")
 
 
 def write_image(plane: ControlPlane, node: str, name: str) -> str:
@@ -91,14 +74,15 @@ def test_io_continues_without_the_leading_monitor_and_data_survive_a_full_outage
     plane.assert_no_plan()
 
 
-def test_a_restore_rebuilds_the_monitors_from_the_osds(plane: ControlPlane) -> None:
+def test_a_restore_rebuilds_the_monitors_from_the_osds(plane: ControlPlane, tmp_path: Path) -> None:
+    archive = tmp_path / "ceph.tar.age"
     written = write_image(plane, "ctl1", "backed-up")
     key = on(plane.lab, "ctl1", "ceph", "auth", "get-or-create-key", "client.mirror", "mon", "profile rbd")
-    assert plane.run("backup", "--output", "ceph.tar.age").code == 0
+    assert plane.run("backup", "--output", archive).code == 0
     plane.reinstall_but_keep_osds("ctl1", "ctl2", "ctl3")
-    assert "there are OSDs on" in plane.run("restore", "ceph.tar.age", "--yes", "--empty-ceph").err
+    assert "there are OSDs on" in plane.run("restore", archive, "--yes", "--empty-ceph").err
 
-    said = plane.run("restore", "ceph.tar.age", "--yes")
+    said = plane.run("restore", archive, "--yes")
 
     assert said.code == 0, said.out + said.err
     assert read_image(plane, "ctl2", "backed-up") == written
@@ -106,12 +90,13 @@ def test_a_restore_rebuilds_the_monitors_from_the_osds(plane: ControlPlane) -> N
     plane.assert_no_plan()
 
 
-def test_a_restore_without_the_osds_must_be_told_so(plane: ControlPlane) -> None:
-    assert plane.run("backup", "--output", "last.tar.age").code == 0
+def test_a_restore_without_the_osds_must_be_told_so(plane: ControlPlane, tmp_path: Path) -> None:
+    archive = tmp_path / "ceph.tar.age"
+    assert plane.run("backup", "--output", archive).code == 0
     plane.lab.reinstall(("ctl1", "ctl2", "ctl3"))
-    assert "no storage node has an OSD" in plane.run("restore", "last.tar.age", "--yes").err
+    assert "no storage node has an OSD" in plane.run("restore", archive, "--yes").err
 
-    said = plane.run("restore", "last.tar.age", "--yes", "--empty-ceph")
+    said = plane.run("restore", archive, "--yes", "--empty-ceph")
 
     assert said.code == 0, said.out + said.err
     assert on(plane.lab, "ctl1", "rbd", "ls", "volumes") == ""

@@ -19,17 +19,13 @@ from fournines.cluster.tls import authority, pem
 from fournines.layers import tls
 from fournines.layers.api.records import DRILL_SECRET
 from lab.conftest import on
-from lab.controlplane import EXAMPLE, ControlPlane, up_and_applied
+from lab.controlplane import ControlPlane
 from lab.test_tls import log_in
+from selection import RELEASES
+
+pytestmark = [pytest.mark.on_lab("controllers", area="certificates"), pytest.mark.only_on(RELEASES[0])]
 
 RENEW, REPLACE = ("rotate", "certificates", "--apply"), ("rotate", "ca")
-
-
-@pytest.fixture(scope="module")
-def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
-    with up_and_applied(tmp_path_factory.mktemp("certificates"), EXAMPLE,
-                        {"cluster: demo": "cluster: certificates"}) as made:
-        yield made
 
 
 def succeed(plane: ControlPlane, *argv: str) -> None:

@@ -1,18 +1,21 @@
-"""examples/cloud.yaml, used through the openstack client. One lab serves all tests, in this order."""
+"""examples/cloud.yaml, used through the openstack client."""
 
 from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 
 from lab.capture import FRAMES, captured
-from lab.cloud import THIRD_COMPUTE, cloud_up, create_instance, host_of, in_guest, openstack
+from lab.cloud import THIRD_COMPUTE, create_instance, host_of, in_guest, openstack
 from lab.conftest import on
 from lab.controlplane import ControlPlane, Done
 
+pytestmark = pytest.mark.on_lab("cloud")
+
+changes_nodes = pytest.mark.on_lab("cloud", area="cloud-nodes")
 COMPUTES = {"cmp1", "cmp2"}
 MARK = "written-before-the-outage"
 PLAIN_TEXT = {
@@ -23,12 +26,6 @@ PLAIN_TEXT = {
     "a lock": r"/v3/(kv|lease)/",
     "the name of a new resource": "seen-on-the-wire",
 }
-
-
-@pytest.fixture(scope="module")
-def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
-    with cloud_up(tmp_path_factory.mktemp("cloud")) as made:
-        yield made
 
 
 @pytest.fixture(scope="module")
@@ -125,7 +122,8 @@ def test_no_password_token_or_sql_travels_in_plain_text(plane: ControlPlane, add
     with captured(plane.lab.inside(), patterns) as found:
         on(plane.lab, "cmp1", "bash", "-c", "echo sent-in-plain-text > /dev/udp/192.168.52.11/9")
         for command in ("network create seen-on-the-wire", "volume create --size 1 seen-on-the-wire",
-                        "server migrate --live-migration --wait test", "volume delete seen-on-the-wire"):
+                        "server migrate --live-migration --wait test", "volume delete seen-on-the-wire",
+                        "network delete seen-on-the-wire"):
             openstack(plane, *command.split())
         on(plane.lab, "ctl1", "sh", "-c", "systemctl stop mariadb && rm /var/lib/mysql/grastate.dat && "
                                           "systemctl start --no-block mariadb")
@@ -140,18 +138,20 @@ def test_a_volume_survives_the_loss_of_all_power(plane: ControlPlane, address: s
     assert in_guest(plane, address, "sudo head -n 1 /dev/vdb") == MARK
 
 
-def test_a_restore_on_blank_controllers_brings_everything_back(plane: ControlPlane, address: str) -> None:
+@changes_nodes
+def test_a_restore_on_blank_controllers_brings_everything_back(plane: ControlPlane, address: str,
+                                                               tmp_path: Path) -> None:
     def listed() -> dict[str, list[str]]:
         return {kind: sorted(openstack(plane, *kind.split(), "list", "-fvalue").splitlines())
                 for kind in ("user", "image", "server", "volume", "floating ip")}
 
     in_guest(plane, address, "test -b /dev/vdb && echo before-the-backup | sudo dd of=/dev/vdb conv=fsync")
     before = listed()
-    said = plane.run("backup", "--output", "cloud.tar.age")
+    said = plane.run("backup", "--output", tmp_path / "cloud.tar.age")
     assert said.code == 0, said.out + said.err
     plane.reinstall_but_keep_osds("ctl1", "ctl2", "ctl3")
 
-    said = plane.run("restore", "cloud.tar.age", "--yes", timeout_s=3600)
+    said = plane.run("restore", tmp_path / "cloud.tar.age", "--yes", timeout_s=3600)
 
     assert said.code == 0, said.out + said.err
     assert listed() == before
@@ -161,6 +161,7 @@ def test_a_restore_on_blank_controllers_brings_everything_back(plane: ControlPla
     plane.assert_no_plan()
 
 
+@changes_nodes
 def test_the_first_controller_is_replaced(plane: ControlPlane, address: str) -> None:
     boot = in_guest(plane, address, "cat /proc/sys/kernel/random/boot_id")
     # It is refused until Ceph has noticed the loss, which takes longer than a lab's reinstallation.
@@ -170,6 +171,7 @@ def test_the_first_controller_is_replaced(plane: ControlPlane, address: str) -> 
     plane.assert_no_plan()
 
 
+@changes_nodes
 def test_a_replaced_compute_keeps_its_instance(plane: ControlPlane, address: str) -> None:
     host = host_of(plane)
     for command in (("lab", "reinstall", host), ("node", "replace", host, "--yes")):
@@ -180,6 +182,7 @@ def test_a_replaced_compute_keeps_its_instance(plane: ControlPlane, address: str
     assert host_of(plane) == host
 
 
+@changes_nodes
 def test_a_compute_is_added_and_removed_with_its_records(plane: ControlPlane, address: str) -> None:
     def records() -> list[bool]:
         return ["cmp3" in openstack(plane, *command.split()) for command in (

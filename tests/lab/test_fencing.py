@@ -16,7 +16,8 @@ from fournines.lab.image.bare import REPOSITORY
 from fournines.lab.process import run
 from lab.conftest import TIMEOUT_S, eventually, on
 from lab.controlplane import ControlPlane
-from lab.test_guide_two_node import ADDRESSES, EXAMPLE, FAILOVER_S, NODES, SINGLETONS, devices, holder, loads
+from lab.labs import LABS
+from lab.test_guide_two_node import ADDRESSES, FAILOVER_S, NODES, SINGLETONS, devices, holder, loads
 
 # aio-pika leaks this when a connection attempt fails.
 pytestmark = [pytest.mark.filterwarnings(
@@ -49,7 +50,7 @@ def machines(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterat
     """The example's nodes, with ipmitool in a repository instead of installed."""
     repository = repository_of_ipmitool(tmp_path_factory.mktemp("repository"))
     made = ControlPlane(tmp_path_factory.mktemp("fencing") / "cluster.yaml")
-    made.file.write_text(EXAMPLE.read_text())
+    made.file.write_text(LABS["drbd"].example.read_text())
     made.change("cluster: guide", "cluster: test-fencing")
     made.change(" {fencing: lab}", FENCING)
     try:

@@ -1,31 +1,20 @@
-"""The cloud example with the firewall layer, seen from hosts that are not nodes."""
+"""The firewall of the cloud example, seen from hosts that are not nodes."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-
 import pytest
 
-from firewall_cluster import with_firewall
 from fournines.api.context import open_cluster
 from fournines.layers.firewall import UNIT
 from lab.conftest import on
-from lab.controlplane import EXAMPLE, ControlPlane, up_and_applied
+from lab.controlplane import ControlPlane
 from lab.exposure import SSH, answering, listening, stranger, without_ssh
+
+pytestmark = pytest.mark.on_lab("cloud")
 
 INTERNAL, PUBLIC, DRILL_CLIENTS = "192.168.52.101", "198.51.100.10", "192.168.52.254"
 ENDPOINTS = (5000, 6080, 8774, 8776, 8778, 9292, 9696)
 BACKENDS = {3306, 5671, 5672, 11211, 11212}
-
-
-@pytest.fixture(scope="module")
-def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
-    example = tmp_path_factory.mktemp("example") / "cloud.yaml"
-    example.write_text(with_firewall(EXAMPLE.with_name("cloud.yaml").read_text(),
-                                     f"{{backend_clients: [{DRILL_CLIENTS}]}}"))
-    with up_and_applied(tmp_path_factory.mktemp("firewall"), example,
-                        {"cluster: cloud": "cluster: walled"}) as made:
-        yield made
 
 
 def seen_from(plane: ControlPlane, network: str) -> set[tuple[str, int]]:

@@ -3,44 +3,23 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator
-from pathlib import Path
 
 import pytest
 
 from fournines.drills.checkers.actions import UNTOUCHED
-from fournines.lab.lab import Lab
 from lab.agents_on_node import ocf_tester
 from lab.both_loads import BothLoads, lose_all_power
 from lab.conftest import on
-from lab.controlplane import ControlPlane, one_at_a_time, up_and_applied
+from lab.controlplane import ControlPlane, one_at_a_time
 
-EXAMPLE = Path(__file__).resolve().parents[2] / "examples" / "guide-two-node-zed.yaml"
 # aio-pika leaks this when a connection attempt fails.
-pytestmark = [pytest.mark.filterwarnings(
+pytestmark = [pytest.mark.on_lab("drbd"),
+              pytest.mark.filterwarnings(
     "ignore:coroutine 'Connection.close' was never awaited:RuntimeWarning")]
 NODES = ("node1", "node2")
-EXISTING = ("CREATE DATABASE cloud;\nCREATE TABLE cloud.images (id INT PRIMARY KEY) ENGINE=InnoDB;\n"
-             "INSERT INTO cloud.images VALUES (1), (2);")
 FAILOVER_S = 300.0   # 115 s were observed; these tests must not fail on timing
 SINGLETONS = {"database": "mysql", "broker": "rabbitmq"}   # and the volume of each
 ADDRESSES = {"database": "192.168.42.101", "broker": "192.168.42.100"}
-
-
-def existing_databases(lab: Lab) -> None:
-    """Give node1 existing databases."""
-    on(lab, "node1", "sh", "-c", f"echo '{EXISTING}' | mariadbd --no-defaults --user=mysql --bootstrap "
-                                 "--innodb-buffer-pool-size=16M --innodb-buffer-pool-size-max=16M")
-
-
-@pytest.fixture(scope="module")
-def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
-    """The example, up and applied; taken down at the end."""
-    folder = tmp_path_factory.mktemp("guide")
-    changes = {"cluster: guide": "cluster: test-guide", "vip: mysql,": "vip: mysql, existing_data: node1,"}
-    with up_and_applied(folder, EXAMPLE, changes, existing_databases) as made:
-        made.wait_healthy()
-        yield made
 
 
 def holder(plane: ControlPlane, singleton: str) -> str:
@@ -240,6 +219,7 @@ def test_corosync_takes_a_new_key_without_a_new_membership(plane: ControlPlane) 
     plane.wait_healthy()
 
 
+@pytest.mark.destroys_lab
 def test_a_restore_fills_new_volumes(plane: ControlPlane) -> None:
     assert plane.run("backup", "--output", "pair.tar.age").code == 0
     plane.change(" existing_data: node1,", "")

@@ -1,7 +1,4 @@
-"""examples/cloud.yaml with instance recovery and a second Corosync link.
-
-One lab serves all tests, in this order.
-"""
+"""examples/cloud.yaml with instance recovery and a second Corosync link."""
 
 from __future__ import annotations
 
@@ -17,21 +14,12 @@ from fournines.drills.checkers.instances import MOVES, RUNS_ONCE
 from fournines.layers.instances.artifacts import BANS
 from lab.cloud import BOOT_ID, host_of, in_guest, openstack
 from lab.conftest import on
-from lab.controlplane import EXAMPLE, ControlPlane, up_and_applied
+from lab.controlplane import ControlPlane
 from lab.test_cloud import COMPUTES, address  # noqa: F401 - address is a fixture
 
+pytestmark = pytest.mark.on_lab("instance-recovery")
+
 MARK = "written-before-the-failure"
-
-
-@pytest.fixture(scope="module")
-def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
-    changes = {"cluster: cloud": "cluster: recovertest", "cinder]": "cinder, masakari]",
-               "  database: {}": "  membership: {fencing: lab}\n  instances: {recover: true}\n  database: {}",
-               "  public:     {cidr": "  replication: {cidr: 10.0.54.0/24}\n  public:     {cidr",
-               **{f"public: 198.51.100.{end},": f"replication: 10.0.54.{end}, public: 198.51.100.{end},"
-                  for end in (11, 12, 13)}}
-    with up_and_applied(tmp_path_factory.mktemp("recover"), EXAMPLE.with_name("cloud.yaml"), changes) as made:
-        yield made
 
 
 def succeeds(plane: ControlPlane, *words: str) -> None:
@@ -114,15 +102,17 @@ def test_a_second_apply_has_nothing_to_do(plane: ControlPlane) -> None:
 
 def test_nothing_is_evacuated_until_the_bmc_answers(plane: ControlPlane, address: str) -> None:  # noqa: F811
     in_guest(plane, address, f"echo {MARK} | sudo dd of=/dev/vdb conv=fsync")
-    source = host_of(plane)
+    evacuations = ("server", "migration", "list", "--type=evacuation", "-fvalue", "-cId")
+    source, before = host_of(plane), openstack(plane, *evacuations)
     plane.lab.bmc.stop()
-    plane.lab.machine(source).power_off()
-    await_status(plane, source, "fencing it has failed")
-    time.sleep(90)   # Nova now counts it as down, and would allow an evacuation
-    assert host_of(plane) == source
-    assert openstack(plane, "server", "migration", "list", "--type=evacuation", "-fvalue") == ""
-
-    plane.lab.bmc.start()
+    try:
+        plane.lab.machine(source).power_off()
+        await_status(plane, source, "fencing it has failed")
+        time.sleep(90)   # Nova now counts it as down, and would allow an evacuation
+        assert host_of(plane) == source
+        assert openstack(plane, *evacuations) == before
+    finally:
+        plane.lab.bmc.start()
     await_status(plane, source, "its instances were evacuated")
     assert {source, host_of(plane)} == COMPUTES
     assert in_guest(plane, address, "sudo head -n 1 /dev/vdb") == MARK
@@ -135,9 +125,9 @@ def test_nothing_is_evacuated_until_the_bmc_answers(plane: ControlPlane, address
 
 
 def test_a_planned_reboot_is_not_fenced(plane: ControlPlane, address: str) -> None:  # noqa: F811
-    """The instance migrates back to the compute that it was evacuated from."""
     def fenced() -> str:
-        return on(plane.lab, "ctl1", "journalctl", "--unit=pacemaker", "--grep=was terminated", "--quiet")
+        return on(plane.lab, "ctl1", "sh", "-c",
+                  "journalctl --unit=pacemaker --grep='was terminated' --quiet || true")
 
     boot, source, before = in_guest(plane, address, BOOT_ID), host_of(plane), fenced()
     succeeds(plane, "reboot", "--node", source, "--yes")
@@ -146,6 +136,7 @@ def test_a_planned_reboot_is_not_fenced(plane: ControlPlane, address: str) -> No
 
 
 def test_a_fenced_compute_can_be_replaced(plane: ControlPlane, address: str) -> None:  # noqa: F811
+    in_guest(plane, address, f"echo {MARK} | sudo dd of=/dev/vdb conv=fsync")
     source = host_of(plane)
     succeeds(plane, "lab", "reinstall", source)
     await_status(plane, source, "its instances were evacuated")

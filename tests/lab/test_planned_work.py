@@ -1,26 +1,19 @@
 """``reboot`` and ``upgrade`` of the three-controller example with a 30 s target fail no API request.
 
-With ``-s``, each prints its time and the failed requests of every path. Both can be repeated on a kept lab.
+With ``-s``, each prints its time and the failed requests of every path.
 """
 
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator
 
 import pytest
 
-from lab.controlplane import EXAMPLE, ControlPlane, up_and_applied
+from lab.controlplane import ControlPlane
 from lab.package_updates import offer
-from lab.test_upgrade import PACKAGED, UNITS, archive, newer, version  # noqa: F401 - archive is a fixture
+from lab.test_upgrade import UNITS, archive, newer, version  # noqa: F401 - archive is a fixture
 
-
-@pytest.fixture(scope="module")
-def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
-    changes = {"cluster: demo": "cluster: planned", "recover_within: 5s": "recover_within: 30s", **PACKAGED}
-    with up_and_applied(tmp_path_factory.mktemp("plane"), EXAMPLE, changes) as made:
-        made.wait_healthy()
-        yield made
+pytestmark = pytest.mark.on_lab("packaged", area="planned-work")
 
 
 def failed_api_requests(plane: ControlPlane, command: str) -> dict[str, int]:

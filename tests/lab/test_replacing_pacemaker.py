@@ -10,8 +10,7 @@ import pytest
 from lab.conftest import on
 from lab.controlplane import EXAMPLE, ControlPlane, up_and_applied
 
-CLUSTERS = {"guide-two-node-zed": "guide", "three-node-shared-disk": "shared-disk",
-            "two-node-arbitrator": "arbitrated"}
+CLUSTERS = {"guide-two-node-zed": "guide", "two-node-arbitrator": "arbitrated"}
 
 
 @pytest.fixture
@@ -55,19 +54,6 @@ def test_each_side_of_the_drbd_pair_is_replaced_in_turn(plane: ControlPlane) -> 
     assert holder(plane, "database") == first
     assert on(plane.lab, first, "mariadb", "-N", "-e", "SELECT word FROM fournines_drill.kept") == "original"
     assert started(plane, first) == corosync
-    plane.assert_no_plan()
-
-
-@pytest.mark.parametrize("plane", ["three-node-shared-disk"], indirect=True)
-def test_a_node_of_a_san_is_replaced_with_a_new_node_id(plane: ControlPlane) -> None:
-    node = holder(plane, "database")
-    other = "node2" if node == "node1" else "node1"
-    corosync = started(plane, other)
-
-    plane.under_load(*replacing(node, readdress=(f"192.168.42.8{node[-1]}", "192.168.42.50")))
-
-    assert f'id="50" uname="{node}"' in on(plane.lab, other, "cibadmin", "--query", "--scope=nodes")
-    assert started(plane, other) == corosync
     plane.assert_no_plan()
 
 

@@ -3,22 +3,17 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator
 
 import pytest
 
-from lab.cloud import THIRD_COMPUTE, cloud_up, create_instance, host_of, in_guest, openstack
+from lab.cloud import THIRD_COMPUTE, create_instance, host_of, in_guest, openstack
 from lab.conftest import on
 from lab.controlplane import ControlPlane, Done
 
+pytestmark = [pytest.mark.on_lab("cloud", area="restore-instances"), pytest.mark.destroys_lab]
+
 SERVER = "server create --image test --flavor test --no-network --wait --availability-zone"
 MIGRATE = "--os-compute-api-version 2.30 server migrate --live-migration --wait --host"
-
-
-@pytest.fixture(scope="module")
-def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
-    with cloud_up(tmp_path_factory.mktemp("restore")) as made:
-        yield made
 
 
 def client(plane: ControlPlane, *commands: str) -> None:

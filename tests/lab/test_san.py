@@ -4,34 +4,21 @@ write is lost."""
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
-from pathlib import Path
 
 import pytest
 
-from fournines.lab.requirements import findings
 from lab.agents_on_node import disabled_at_boot, given, runs_the_real_service
 from lab.both_loads import BothLoads, lose_all_power
 from lab.conftest import eventually, on
-from lab.controlplane import ControlPlane, up_and_applied
+from lab.controlplane import ControlPlane
+from lab.test_replacing_pacemaker import replacing, started
 
-EXAMPLE = Path(__file__).resolve().parents[2] / "examples" / "three-node-shared-disk.yaml"
 # aio-pika leaks this when a connection attempt fails.
-pytestmark = [pytest.mark.filterwarnings(
+pytestmark = [pytest.mark.on_lab("san"),
+              pytest.mark.filterwarnings(
     "ignore:coroutine 'Connection.close' was never awaited:RuntimeWarning")]
 NODES = ("node1", "node2", "node3")
 FAILOVER_S = 120.0   # 10 s are usual; these tests must not fail on timing
-
-
-@pytest.fixture(scope="module")
-def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
-    """The example, up and applied; taken down at the end."""
-    if problems := findings(shared_disks=True):
-        pytest.skip("; ".join(finding.summary for finding in problems))
-    folder = tmp_path_factory.mktemp("san")
-    with up_and_applied(folder, EXAMPLE, {"cluster: shared-disk": "cluster: test-san"}) as made:
-        made.wait_healthy()
-        yield made
 
 
 def pacemaker_says(plane: ControlPlane) -> str:
@@ -98,7 +85,7 @@ def test_a_restart_completes_although_its_apply_was_killed(plane: ControlPlane) 
         asked = ("systemctl", "show", "--property=ActiveState", "--value", "fournines-restart.service")
         return "active" in {on(plane.lab, node, *asked) for node in NODES}
 
-    plane.change("disk_reserve_mb: 90", "disk_reserve_mb: 80")
+    plane.change("disk_reserve_mb: 100", "disk_reserve_mb: 80")
     applying = plane.start("apply")
     try:
         eventually(restarting, "the broker is being restarted")
@@ -117,7 +104,7 @@ def test_a_resource_stopped_by_hand_is_reported_and_started(plane: ControlPlane)
     on(plane.lab, node, "crm_resource", "--resource", "p_rabbitmq", "--meta",
        "--set-parameter", "target-role", "--parameter-value", "Stopped")
     eventually(lambda: holders(plane, "broker") == [], "the broker has stopped")
-    plan = plane.run("plan")
+    plan = plane.run("plan", "--details")
     assert plan.code == 2, plan.out + plan.err
     assert f"start p_rabbitmq {node}" in plan.out
     applied = plane.run("apply")
@@ -174,3 +161,16 @@ def test_the_cluster_recovers_from_a_total_power_loss(plane: ControlPlane) -> No
     on(plane.lab, node, "rabbitmqctl", "eval", "spawn(fun() -> sys:suspend(mnesia_recover), "
                                                "timer:sleep(3000), sys:resume(mnesia_recover) end).")
     lose_all_power(plane, loads(plane), NODES)
+
+
+@pytest.mark.destroys_lab
+def test_a_node_of_a_san_is_replaced_with_a_new_node_id(plane: ControlPlane) -> None:
+    (node,) = holders(plane, "database")
+    other = "node2" if node == "node1" else "node1"
+    corosync = started(plane, other)
+
+    plane.under_load(*replacing(node, readdress=(f"192.168.42.8{node[-1]}", "192.168.42.50")))
+
+    assert f'id="50" uname="{node}"' in on(plane.lab, other, "cibadmin", "--query", "--scope=nodes")
+    assert started(plane, other) == corosync
+    plane.assert_no_plan()

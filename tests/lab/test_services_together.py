@@ -1,13 +1,6 @@
-"""The APIs with their VIP, and the network controller, as Pacemaker groups.
-
-All tests share one cluster of containers and leave it healthy. Because the lab host is busy, the recovery
-target is longer than the example's and each service has one worker.
-"""
+"""The APIs with their VIP, and the network controller, as Pacemaker groups."""
 
 from __future__ import annotations
-
-from collections.abc import Iterator
-from pathlib import Path
 
 import pytest
 
@@ -18,10 +11,11 @@ from fournines.layers.network.artifacts import AGENTS as NETWORK_AGENTS
 from fournines.layers.network.artifacts import CONFIG
 from lab.agents_on_node import disabled_at_boot, given, runs_the_real_service
 from lab.conftest import eventually, on
-from lab.controlplane import ControlPlane, up_and_applied
+from lab.controlplane import ControlPlane
 from lab.router import make_router
 
-EXAMPLE = Path(__file__).resolve().parents[2] / "examples" / "three-node-active-passive-zed.yaml"
+pytestmark = pytest.mark.on_lab("groups")
+
 NODES = ("node1", "node2", "node3")
 API = ("p_ip_api", "p_keystone", "p_glance-api", "p_cinder-api", "p_neutron-server",
        "p_ceilometer-agent-central")
@@ -32,15 +26,6 @@ AGENTS = {"cinder-api": API, "neutron-server": API, "ceilometer-agent-central": 
 """Those of Keystone and Glance are tested in three_controllers."""
 
 TAKEOVER_S = 300.0
-
-
-@pytest.fixture(scope="module")
-def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
-    """The example, up and applied; taken down at the end."""
-    changes = {"cluster: active-passive": "cluster: groups", "recover_within: 20s": "recover_within: 30s",
-               "    services: [keystone": "    workers: 1\n    services: [keystone"}
-    with up_and_applied(tmp_path_factory.mktemp("plane"), EXAMPLE, changes) as made:
-        yield made
 
 
 def where(plane: ControlPlane, together: tuple[str, ...], vrrp_quorum: str = NODES[0]) -> str:

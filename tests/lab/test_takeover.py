@@ -7,14 +7,13 @@ import os
 import subprocess
 import sys
 from contextlib import closing, contextmanager
-from http.client import HTTPConnection
 from pathlib import Path
 
 import pytest
 
-from lab.conftest import connect, on
+from lab.conftest import on
 from lab.controlplane import ControlPlane
-from lab.slow_upload import api_request, new_image
+from lab.slow_upload import api_client, api_request, new_image
 from lab.stalls import NODES, VIP, sql
 from lab.test_backup import populate, state, succeed
 
@@ -69,8 +68,8 @@ def users(plane):
 
 def assert_apply_keeps_the_data(plane):
     lab, content = plane.lab, os.urandom(1 << 20)
-    image, signed = new_image(lab, VIP, plane.secrets())
-    api_request(lab, VIP, 9292, "PUT", f"{image}/file", content,
+    image, signed = new_image(plane, VIP)
+    api_request(plane, VIP, 9292, "PUT", f"{image}/file", content,
                 {**signed, "Content-Type": "application/octet-stream"})
     with closing(sql(plane)) as connection, connection.cursor() as cursor:
         cursor.execute("CREATE TABLE kept (id INT PRIMARY KEY)")
@@ -83,8 +82,7 @@ def assert_apply_keeps_the_data(plane):
     assert applied.code == 0, applied.out + applied.err
     plane.wait_healthy()
     plane.assert_no_plan()
-    client = HTTPConnection(VIP, 9292)
-    with connect(lab, VIP, 9292) as client.sock:
+    with api_client(plane, VIP, 9292) as client:
         client.request("GET", f"{image}/file", headers=signed)   # with the token from before
         assert client.getresponse().read() == content
     with closing(sql(plane)) as connection, connection.cursor() as cursor:

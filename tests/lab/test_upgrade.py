@@ -6,19 +6,19 @@ the newer one is a rebuild with a higher number.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
 from lab.conftest import on
-from lab.controlplane import EXAMPLE, ControlPlane, kill_once, on_release, up_and_applied
-from lab.package_updates import Archive, offer, put, rebuilt
+from lab.controlplane import ControlPlane, kill_once
+from lab.package_updates import Archive, offer, rebuilt
+
+pytestmark = pytest.mark.on_lab("packaged")
 
 NODES = ("ctl1", "ctl2", "ctl3")
 UNITS = {"haproxy": "haproxy", "keystone": "keystone", "mariadb-server": "mariadb",
          "rabbitmq-server": "rabbitmq-server"}
-PACKAGED = on_release("2025.1")   # so that Keystone is a Debian package too
 # Its preinst fails, so dpkg keeps the installed version.
 BROKEN = {"preinst": "#!/bin/sh\necho this package is broken >&2\nexit 1\n"}
 
@@ -26,20 +26,6 @@ BROKEN = {"preinst": "#!/bin/sh\necho this package is broken >&2\nexit 1\n"}
 @pytest.fixture(scope="module")
 def archive(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Archive:
     return Archive(tmp_path_factory.mktemp("archive"), "trixie")
-
-
-@pytest.fixture(scope="module")
-def plane(archive: Archive, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
-    older = archive.download("haproxy", archive.versions("haproxy")[-1])
-
-    def downgrade(lab) -> None:
-        for node in NODES:
-            put(lab.machine(node), "/var/tmp/older.deb", older.read_bytes())
-            on(lab, node, "dpkg", "--force-confold", "--install", "/var/tmp/older.deb")
-
-    with up_and_applied(tmp_path_factory.mktemp("plane"), EXAMPLE,
-                        {"cluster: demo": "cluster: upgrade", **PACKAGED}, before=downgrade) as made:
-        yield made
 
 
 def version(plane: ControlPlane, node: str, package: str) -> str:

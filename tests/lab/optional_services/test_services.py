@@ -1,5 +1,5 @@
 """examples/cloud.yaml with Swift, Octavia, Heat, Horizon and SPICE: each is used, and used again while the
-VIP holder is off. One lab serves all tests, in this order. It takes 20 GB, so Telemetry has its own.
+VIP holder is off. The tests build on one another, in this order. It takes 20 GB, so Telemetry has its own.
 """
 
 from __future__ import annotations
@@ -9,20 +9,16 @@ from dataclasses import dataclass
 
 import pytest
 
-from lab.controlplane import EXAMPLE, ControlPlane, up_and_applied
+from lab.controlplane import ControlPlane
 from lab.optional_services import heat, octavia, swift, web
 from lab.optional_services.browser import Browser
 from lab.optional_services.client import eventually, shown, tempest_passes
 from lab.test_cloud import address  # noqa: F401 - a fixture
 
-pytestmark = pytest.mark.usefixtures("address")
+pytestmark = [pytest.mark.on_lab("optional-services"), pytest.mark.destroys_lab,
+              pytest.mark.usefixtures("address")]
 each_service = pytest.mark.parametrize("service", [swift, octavia, heat],
                                        ids=lambda module: module.__name__.rpartition(".")[2])
-CHANGES = {
-    "neutron, cinder]": "neutron, cinder, swift, octavia, heat, horizon]\n    s3: true",
-    "  ovn:\n": "  swift: {plain_directory: true, part_power: 6}\n  ovn:\n",
-    "    hypervisor: qemu": "    consoles: [novnc, spice]\n    hypervisor: qemu",
-}
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,13 +28,6 @@ class Outage:
     """The browser's session, which that node has served."""
     stack: str
     """A stack that the node's engine was working on."""
-
-
-@pytest.fixture(scope="module")
-def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
-    with up_and_applied(tmp_path_factory.mktemp("optional"), EXAMPLE.with_name("cloud.yaml"),
-                        {"cluster: cloud": "cluster: optionaltest", **CHANGES}) as made:
-        yield made
 
 
 @pytest.fixture(scope="module")

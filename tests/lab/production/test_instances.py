@@ -15,6 +15,8 @@ from lab.conftest import TIMEOUT_S, eventually, on, reset_through_bmc
 from lab.controlplane import ControlPlane
 from lab.exposure import undocumented
 
+pytestmark = pytest.mark.on_lab("production")
+
 MACHINES = ("vm1", "vm2")
 BOOT_S = 1800.0   # emulated
 ON_VLAN = "10.100.0.10"
@@ -63,7 +65,7 @@ def test_it_runs_under_kvm_with_its_disk_on_osds_of_ceph_volume(plane: ControlPl
         assert int(osd) in holders
 
 
-def test_it_is_on_a_vlan_and_migrates_live(plane: ControlPlane, address: str) -> None:
+def attach_to_the_vlan(plane: ControlPlane, address: str) -> None:
     for command in () if "vlan100" in openstack(plane, "network", "list", "-fvalue", "-cName") else (
         "network create --provider-physical-network physnet2 --provider-network-type vlan "
         "--provider-segment 100 vlan100",
@@ -75,6 +77,10 @@ def test_it_is_on_a_vlan_and_migrates_live(plane: ControlPlane, address: str) ->
         # With an emulated compute, the API may give up after a minute while the attachment goes on.
         plane.run("lab", "run", "--", "openstack", "server", "add", "port", "test", "vlan100")
     assert_reached_on_the_vlan(plane, address)
+
+
+def test_it_is_on_a_vlan_and_migrates_live(plane: ControlPlane, address: str) -> None:
+    attach_to_the_vlan(plane, address)
     cache = "SELECT network_info FROM nova.instance_info_caches WHERE deleted = 0"
     eventually(lambda: '"mtu": null' not in on(plane.lab, "ctl1", "mariadb", "-Ne", cache),
                "Nova has the first port's MTU again", BOOT_S)
@@ -114,6 +120,7 @@ def test_nothing_is_lost_when_a_link_of_the_bond_is_cut(plane: ControlPlane, add
 
 
 def test_a_machine_returns_from_a_power_loss_with_swapped_disks(plane: ControlPlane, address: str) -> None:
+    attach_to_the_vlan(plane, address)
     node = host_of(plane)
     machine, system = plane.lab.machine(node), on(plane.lab, node, "findmnt", "-no", "SOURCE", "/")
     boot = in_guest(plane, address, f"{BOOT_ID} | tee boot && sync")

@@ -1,6 +1,6 @@
 """examples/three-controllers.yaml in a lab, operated through the command line.
 
-All tests share one cluster for each release, and leave it healthy.
+The tests share the lab ``controllers``, which has TLS and the firewall.
 """
 
 NODES = ("ctl1", "ctl2", "ctl3")

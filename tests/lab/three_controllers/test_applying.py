@@ -1,5 +1,4 @@
-"""``apply`` on a running cluster: unchanged, changed, over SSH and interrupted. The tests run in this
-order."""
+"""``apply`` on a running cluster: unchanged, changed, over SSH and interrupted."""
 
 from __future__ import annotations
 
@@ -9,9 +8,12 @@ from pathlib import Path
 
 import pytest
 
+from fournines.layers import tls
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane, kill_once, one_at_a_time
 from lab.three_controllers import NODES
+
+pytestmark = pytest.mark.on_lab("controllers")
 
 HAPROXY = "loadbalancer: restart haproxy.service"
 
@@ -47,7 +49,7 @@ def test_the_same_file_applies_over_ssh(plane: ControlPlane) -> None:
     set_check_interval(plane, "1500ms")
     plan = plane.run("plan", *ssh)
     assert plan.code == 2, plan.out + plan.err
-    assert "+  default-server" in plan.out or "inter 1500" in plan.out, plan.out
+    assert "inter 1500" in plan.out, plan.out
     applied = plane.run("apply", "--json", *ssh)
     assert applied.code == 0, applied.out + applied.err
     assert one_at_a_time(applied.events, HAPROXY)
@@ -73,6 +75,8 @@ def test_a_wrong_host_key_is_refused(plane: ControlPlane, tmp_path: Path) -> Non
 
 @pytest.mark.quick
 def test_a_saved_plan_is_refused_after_a_node_has_changed(plane: ControlPlane, tmp_path: Path) -> None:
+    before = on(plane.lab, "ctl1", "cat", "/etc/haproxy/haproxy.cfg")
+    text = plane.file.read_text()
     set_check_interval(plane, "1200ms")
     saved = tmp_path / "plan.json"
     assert plane.run("plan", "--out", saved).code == 2
@@ -80,7 +84,8 @@ def test_a_saved_plan_is_refused_after_a_node_has_changed(plane: ControlPlane, t
     refused = plane.run("apply", saved)
     assert refused.code == 1
     assert "memcached" in refused.out + refused.err
-    assert "inter 1500" in on(plane.lab, "ctl1", "cat", "/etc/haproxy/haproxy.cfg")
+    assert on(plane.lab, "ctl1", "cat", "/etc/haproxy/haproxy.cfg") == before
+    plane.file.write_text(text)
     assert plane.run("apply").code == 0
     plane.assert_no_plan()
 
@@ -101,7 +106,8 @@ def test_new_files_reach_a_service_that_is_stuck_starting(plane: ControlPlane) -
 def test_an_apply_without_changes_reports_an_unhealthy_cluster(plane: ControlPlane) -> None:
     """One HAProxy cannot reach one member, which no file or unit shows."""
     on(plane.lab, "ctl2", "nft", "table inet test { chain in { type filter hook input priority 0; "
-                                 "ip saddr 192.168.42.11 tcp dport 9292 drop; }; }")
+                                 "ip saddr 192.168.42.11 tcp dport "
+                                 f"{{ 9292, {tls.backend_port(9292)} }} drop; }}; }}")
     try:
         eventually(lambda: plane.run("verify").code == 1, "it is noticed")
         said = plane.run("apply")
@@ -131,17 +137,20 @@ def test_a_full_disk_on_a_node_is_an_error_and_nothing_is_half_written(plane: Co
     lab = plane.lab
     before = on(lab, "ctl3", "cat", "/etc/haproxy/haproxy.cfg")
     on(lab, "ctl3", "sh", "-c",
-       "cp -a /etc/haproxy /root/kept && mount -t tmpfs -o size=64k none /etc/haproxy && "
-       "cp -a /root/kept/. /etc/haproxy/ && { cat /dev/zero > /etc/haproxy/filler; true; } 2>/dev/null")
-    there = on(lab, "ctl3", "ls", "-A", "/etc/haproxy")
-    set_check_interval(plane, "1300ms")
-    failed = plane.run("apply")
-    assert failed.code == 1
-    assert "ctl3" in failed.out + failed.err
-    assert "full" in failed.out + failed.err
-    assert on(lab, "ctl3", "cat", "/etc/haproxy/haproxy.cfg") == before
-    assert on(lab, "ctl3", "ls", "-A", "/etc/haproxy") == there
-    on(lab, "ctl3", "umount", "/etc/haproxy")
+       "cp -aT /etc/haproxy /root/kept && mount -t tmpfs -o size=256k none /etc/haproxy && "
+       "cp -aT /root/kept /etc/haproxy && rm -r /root/kept && "
+       "{ cat /dev/zero > /etc/haproxy/filler; true; } 2>/dev/null")
+    try:
+        there = on(lab, "ctl3", "ls", "-A", "/etc/haproxy")
+        set_check_interval(plane, "1300ms")
+        failed = plane.run("apply")
+        assert failed.code == 1
+        assert "ctl3" in failed.out + failed.err
+        assert "full" in failed.out + failed.err
+        assert on(lab, "ctl3", "cat", "/etc/haproxy/haproxy.cfg") == before
+        assert on(lab, "ctl3", "ls", "-A", "/etc/haproxy") == there
+    finally:
+        on(lab, "ctl3", "umount", "/etc/haproxy")
     assert plane.run("apply").code == 0
     plane.assert_no_plan()
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
 
@@ -11,18 +12,22 @@ import pytest
 from fournines.api.context import open_cluster
 from fournines.blueprint.requests import Failed
 from fournines.drills.faults import memory_limit
+from fournines.layers import backends
 from fournines.layers.messaging import health
-from fournines.layers.messaging.artifacts import BROKER_UNIT
+from fournines.layers.messaging.artifacts import BROKER_UNIT, WATCHDOG_UNIT
 from fournines.layers.messaging.node import broker_guard
 from fournines.nodes.pipe import PipeNode
 from fournines.nodes.transport import CommandTransport
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane
 
+pytestmark = pytest.mark.on_lab("controllers", area="controllers-faults")
 
-def watchdog_log(plane: ControlPlane) -> str:
-    """The log of the watchdog on the node that these tests break."""
-    return on(plane.lab, "ctl3", "journalctl", "--unit=fournines-broker-guard", "--no-pager")
+
+def logs_from_now(plane: ControlPlane, node: str, message: str) -> Callable[[], bool]:
+    """A check of whether the node's watchdog has logged the message since this call."""
+    since = f"--since=@{time.time():.0f}"   # nodes have the lab host's time
+    return lambda: message in on(plane.lab, node, "journalctl", f"--unit={WATCHDOG_UNIT}", since)
 
 
 @pytest.mark.only_on("zed")
@@ -38,38 +43,42 @@ def test_erlang_preloads_all_code_before_rabbitmq_starts(plane: ControlPlane) ->
 
 def test_the_watchdog_kills_a_broker_that_never_finishes_starting(plane: ControlPlane) -> None:
     """As after some partitions, Erlang's global name server does not answer."""
+    acted = logs_from_now(plane, "ctl3", broker_guard.SYNCHRONIZING)
     on(plane.lab, "ctl3", "rabbitmqctl", "eval",
        "rabbit:stop(), sys:suspend(global_name_server), spawn(fun() -> rabbit:start() end).")
-    eventually(lambda: "has not agreed with the others" in watchdog_log(plane), "its guard acts")
+    eventually(acted, "its watchdog acts")
     plane.wait_healthy()
 
 
 def test_the_watchdog_kills_a_broker_that_gets_no_tables_from_its_peers(
         plane: ControlPlane) -> None:
     """Seen once after packet loss. Here a peer holds a table lock for as long as this broker lives."""
+    acted = logs_from_now(plane, "ctl3", broker_guard.WITHOUT_TABLES)
     on(plane.lab, "ctl3", "rabbitmqctl", "stop_app")
     on(plane.lab, "ctl1", "rabbitmqctl", "eval", """
         Keep = fun() -> mnesia:write_lock_table(rabbit_durable_queue), monitor_node(rabbit@ctl3, true),
                         receive {nodedown, _} -> ok end end,
         spawn(fun() -> mnesia:transaction(Keep) end).""")
     on(plane.lab, "ctl3", "rabbitmqctl", "eval", "spawn(fun() -> rabbit:start() end).")
-    eventually(lambda: "has waited for tables" in watchdog_log(plane), "its guard acts")
+    eventually(acted, "its watchdog acts")
     plane.wait_healthy()
 
 
 def test_a_broker_whose_start_has_failed_is_restarted_and_one_that_was_stopped_is_not(
         plane: ControlPlane) -> None:
+    acted = logs_from_now(plane, "ctl3", broker_guard.START_FAILED)
     main_pid = ("systemctl", "show", "--property=MainPID", BROKER_UNIT)
     before = on(plane.lab, "ctl3", *main_pid)
     on(plane.lab, "ctl3", "rabbitmqctl", "stop_app")
     time.sleep(10)   # three polls of the watchdog
     assert on(plane.lab, "ctl3", *main_pid) == before
-    address = open_cluster(plane.file).cluster.node("ctl3").management
+    cluster = open_cluster(plane.file).cluster
+    address, port = cluster.node("ctl3").management, backends.broker_port(cluster)
     on(plane.lab, "ctl3", "rabbitmqctl", "eval", f"""
         {{ok, Address}} = inet:parse_address("{address}"),
-        spawn(fun() -> {{ok, _}} = gen_tcp:listen(5672, [{{ip, Address}}, {{reuseaddr, true}}]),
+        spawn(fun() -> {{ok, _}} = gen_tcp:listen({port}, [{{ip, Address}}, {{reuseaddr, true}}]),
                        catch rabbit:start() end).""")
-    eventually(lambda: "has failed to start again" in watchdog_log(plane), "its guard acts")
+    eventually(acted, "its watchdog acts")
     plane.wait_healthy()
 
 
@@ -80,7 +89,7 @@ def test_a_broker_low_on_disk_is_stopped_until_there_is_room(
         return on(plane.lab, "ctl3", "systemctl", "show", "--value", "-p", "ActiveState", BROKER_UNIT).strip()
 
     on(plane.lab, "ctl3", "rabbitmqctl", "set_disk_free_limit", str(1 << 60))
-    eventually(lambda: state() in ("inactive", "failed"), "its guard has stopped it")
+    eventually(lambda: state() in ("inactive", "failed"), "its watchdog has stopped it")
     assert on(plane.lab, "ctl1", "rabbitmqctl", "eval", "rabbit_alarm:get_alarms().").strip() == "[]"
     on(plane.lab, "ctl3", "sh", "-c", f"echo 1 > {broker_guard.SHORT}")
     plane.wait_healthy()
@@ -93,9 +102,7 @@ def test_a_broker_low_on_memory_restarts_unless_it_has_unreplicated_messages(
     def ask(expressions: str) -> str:
         return on(plane.lab, "ctl3", *memory_limit.asked(address, expressions))
 
-    def acted() -> bool:
-        return "memory alarm" in on(plane.lab, "ctl3", "journalctl", "--unit=fournines-broker-guard")
-
+    acted = logs_from_now(plane, "ctl3", broker_guard.MEMORY_ALARM)
     name = 'rabbit_misc:r(<<"/">>, queue, <<"only here">>)'
     ask(f'rabbit_amqqueue:declare({name}, false, false, [{{<<"x-queue-type">>, longstr, <<"classic">>}}], '
         'none, <<"test">>), rabbit_basic:publish(rabbit_misc:r(<<"/">>, exchange, <<>>), <<"only here">>, '
@@ -107,7 +114,7 @@ def test_a_broker_low_on_memory_restarts_unless_it_has_unreplicated_messages(
     eventually(lambda: ask(memory_limit.PROBE) == "false", "the alarm is over")
     ask(f'{{ok, Q}} = rabbit_amqqueue:lookup({name}), rabbit_amqqueue:delete(Q, false, false, <<"test">>).')
     ask(memory_limit.RAISE)
-    eventually(acted, "its guard acts")
+    eventually(acted, "its watchdog acts")
     plane.wait_healthy()
 
 
@@ -127,10 +134,7 @@ def test_a_channel_opened_before_an_election_works_after_it(plane: ControlPlane)
 
 def test_a_past_partition_is_cleared_once_no_other_broker_is_leaving(plane: ControlPlane) -> None:
     """Mnesia reports a partition when two brokers reconnect, and RabbitMQ keeps that report."""
-    def acted() -> bool:
-        return broker_guard.WAS_PARTITIONED in on(plane.lab, "ctl2", "journalctl",
-                                                  "--unit=fournines-broker-guard")
-
+    acted = logs_from_now(plane, "ctl2", broker_guard.WAS_PARTITIONED)
     noted = "rabbit_node_monitor:partitions()."
     assert on(plane.lab, "ctl3", "rabbitmqctl", "eval", broker_guard.TURN).startswith("true")
     on(plane.lab, "ctl2", "rabbitmqctl", "eval", "rabbit_node_monitor ! {mnesia_system_event, "
@@ -139,7 +143,7 @@ def test_a_past_partition_is_cleared_once_no_other_broker_is_leaving(plane: Cont
     time.sleep(2 * broker_guard.PARTITIONED_S)
     assert not acted()
     on(plane.lab, "ctl3", "rabbitmqctl", "eval", "persistent_term:erase(fournines_leaving).")
-    eventually(acted, "its guard acts")
+    eventually(acted, "its watchdog acts")
     plane.wait_healthy()
     assert on(plane.lab, "ctl2", "rabbitmqctl", "eval", noted).strip() == "[]"
 

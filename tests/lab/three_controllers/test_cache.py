@@ -2,19 +2,29 @@
 
 from __future__ import annotations
 
+import re
+
+import pytest
+
+from fournines.api.context import open_cluster
+from fournines.layers import backends
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane
 
-ASK = "exec 3<>/dev/tcp/192.168.42.101/11211 && printf '%b\\r\\nquit\\r\\n' \"$0\" >&3 && timeout 2 cat <&3"
+pytestmark = pytest.mark.on_lab("controllers")
+
+ASK = "exec 3<>/dev/tcp/$1/11211 && printf '%b\\r\\nquit\\r\\n' \"$0\" >&3 && timeout 2 cat <&3"
 
 
 def test_a_deleted_key_does_not_return_with_a_cache_that_hung(plane: ControlPlane) -> None:
+    address = backends.cache_address(open_cluster(plane.file).cluster)
+
     def ask(command: str) -> str:
-        return on(plane.lab, "ctl1", "bash", "-c", f"{ASK}; true", command)
+        return on(plane.lab, "ctl1", "bash", "-c", f"{ASK}; true", command, address)
 
     def in_use() -> str:
-        _, found, rest = ask("stats settings").partition("STAT inter 192.168.42.1")
-        return f"ctl{rest[0]}" if found else ""
+        listening = re.search(r"STAT inter \S*192\.168\.42\.1(\d)", ask("stats settings"))
+        return f"ctl{listening[1]}" if listening else ""
 
     plane.wait_healthy()
     hung = in_use()

@@ -1,14 +1,14 @@
-"""Changes that users notice. Each test ends with the file that it began with."""
+"""Changes that users notice."""
 
 from __future__ import annotations
-
-from collections.abc import Iterator
 
 import pytest
 
 from lab.cloud import openstack
 from lab.conftest import on
 from lab.controlplane import ControlPlane
+
+pytestmark = pytest.mark.on_lab("controllers")
 
 NODES = ("ctl1", "ctl2", "ctl3")
 OLD, NEW = "192.168.42.101", "192.168.42.111"
@@ -22,27 +22,18 @@ def applied(plane: ControlPlane) -> str:
     return said.err
 
 
-@pytest.fixture
-def restored(plane: ControlPlane) -> Iterator[ControlPlane]:
-    before = plane.file.read_text()
-    yield plane
-    if plane.file.read_text() != before:
-        plane.file.write_text(before)
-        applied(plane)
-
-
-def test_the_internal_vip_changes(restored: ControlPlane) -> None:
-    restored.change(OLD, NEW)
-    assert f"vips.internal.address changes from {OLD} to {NEW}" in applied(restored)
-    assert (restored.owners(OLD, NODES), len(restored.owners(NEW, NODES))) == ([], 1)
-    urls = openstack(restored, "endpoint", "list", "-fvalue", "-cURL").split()
+def test_the_internal_vip_changes(plane: ControlPlane) -> None:
+    plane.change(OLD, NEW)
+    assert f"vips.internal.address changes from {OLD} to {NEW}" in applied(plane)
+    assert (plane.owners(OLD, NODES), len(plane.owners(NEW, NODES))) == ([], 1)
+    urls = openstack(plane, "endpoint", "list", "-fvalue", "-cURL").split()
     assert urls
     assert all(f"//{NEW}:" in url for url in urls), urls
-    openstack(restored, "image", "list")
+    openstack(plane, "image", "list")
 
 
-def test_glance_leaves_and_returns_with_its_images(restored: ControlPlane) -> None:
-    plane, before = restored, restored.file.read_text()
+def test_glance_leaves_and_returns_with_its_images(plane: ControlPlane) -> None:
+    before = plane.file.read_text()
     image = openstack(plane, "image", "create", "--file", str(plane.file), "kept", "-fvalue", "-cid").strip()
     plane.change("keystone, glance", "keystone")
     assert "layers.api.services loses glance" in applied(plane)

@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+
 import pytest
 
 from lab.conftest import on
 from lab.controlplane import ControlPlane
+from tls_cluster import plain_text
 
-pytestmark = [pytest.mark.only_on("2026.1", "2025.1"), pytest.mark.quick]
+pytestmark = [pytest.mark.on_lab("controllers"),
+              pytest.mark.only_on("2026.1", "2025.1"), pytest.mark.quick]
 
 
 def test_verify_passes_and_a_second_apply_has_nothing_to_do(plane: ControlPlane) -> None:
@@ -17,14 +21,13 @@ def test_verify_passes_and_a_second_apply_has_nothing_to_do(plane: ControlPlane)
     assert not shipped & {"glance_api.py", "keystone_wsgi.py", "rabbitmq_code.erl", "rabbitmq_leaders.erl"}
 
 
-def test_plan_refuses_a_file_for_another_release(plane: ControlPlane, release: str) -> None:
-    before = plane.file.read_text()
-    plane.change(f"release: {release}", "release: zed")
-    plane.change(", placement", "")
-    try:
-        said = plane.run("plan")
-    finally:
-        plane.file.write_text(before)
+def test_plan_refuses_a_file_for_another_release(plane: ControlPlane, release: str, tmp_path: Path) -> None:
+    """Without TLS, because Zed's lack of it for the back ends would be refused first."""
+    other = ControlPlane(tmp_path / "cluster.yaml")
+    other.file.write_text(plain_text(plane.file.read_text()))
+    other.change(f"release: {release}", "release: zed")
+    other.change(", placement", "")
+    said = other.run("plan", other.file)
     assert said.code == 1
     assert "release zed needs Debian 12" in said.out + said.err
 

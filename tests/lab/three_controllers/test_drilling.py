@@ -12,6 +12,8 @@ from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane
 from lab.three_controllers import NODES
 
+pytestmark = pytest.mark.on_lab("controllers", area="controllers-faults")
+
 SHORTER = ("--watch", "10s")   # than the default, because no test here is about timing
 
 

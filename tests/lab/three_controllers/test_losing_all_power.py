@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+import pytest
+
 from fournines.layers.database.node.galera_start import ZERO_UUID
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane
 from lab.three_controllers import NODES
+
+pytestmark = pytest.mark.on_lab("controllers", area="controllers-faults")
 
 
 def test_recovery_after_a_total_power_loss(plane: ControlPlane) -> None:

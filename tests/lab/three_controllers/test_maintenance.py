@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+import pytest
+
 from lab.conftest import on
 from lab.controlplane import ControlPlane, kill_once
+
+pytestmark = pytest.mark.on_lab("controllers", area="controllers-operations")
 
 NODES = ("ctl1", "ctl2", "ctl3")
 

@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+import pytest
+
 from lab.conftest import on
 from lab.controlplane import ControlPlane
 from lab.ordinary_clients import assert_unharmed, run_cases
+
+pytestmark = pytest.mark.on_lab("controllers")
 
 
 def test_clients_with_default_settings_are_not_disconnected(plane: ControlPlane, release: str) -> None:

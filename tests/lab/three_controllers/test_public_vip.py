@@ -2,16 +2,20 @@
 
 from __future__ import annotations
 
+import pytest
+
 from lab.conftest import connect, on
 from lab.stalls import NODES, VIP
+
+pytestmark = pytest.mark.on_lab("controllers")
 
 PUBLIC = "192.168.42.102"
 
 
 def served(plane, port):
     try:
-        connect(plane.lab, PUBLIC, port).close()
-    except ConnectionRefusedError:
+        connect(plane.lab, PUBLIC, port, 10.0).close()
+    except (ConnectionRefusedError, TimeoutError):   # the firewall drops
         return False
     return True
 
@@ -23,15 +27,14 @@ def add_and_check_public_vip(plane):
     assert applied.code == 0, applied.out + applied.err
     plane.wait_healthy()
     assert plane.owners(PUBLIC, NODES) == plane.owners(VIP, NODES)
-    assert [port for port in (3306, 5000, 5672, 9292, 11211) if served(plane, port)] == [5000, 9292]
+    ports = (3306, 5000, 5671, 5672, 9292, 11211, 11212)
+    assert [port for port in ports if served(plane, port)] == [5000, 9292]
     assert on(plane.lab, "ctl2", "getent", "hosts", "cloud.example.org").split()[0] == PUBLIC
 
 
 def test_the_public_vip_serves_the_apis_and_nothing_else(plane):
     before = plane.file.read_text()
-    try:
-        add_and_check_public_vip(plane)
-    finally:
-        plane.file.write_text(before)
-        assert plane.run("apply", plane.file).code == 0
+    add_and_check_public_vip(plane)
+    plane.file.write_text(before)
+    assert plane.run("apply", plane.file).code == 0
     assert plane.owners(PUBLIC, NODES) == []

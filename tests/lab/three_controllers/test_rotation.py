@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+import pytest
+
 from lab.conftest import on
 from lab.controlplane import ControlPlane, kill_once
+
+pytestmark = pytest.mark.on_lab("controllers", area="controllers-operations")
 
 
 def users(plane: ControlPlane) -> list[set[str]]:
@@ -17,13 +21,13 @@ def users(plane: ControlPlane) -> list[set[str]]:
 
 
 def test_no_request_fails_during_a_rotation(plane: ControlPlane) -> None:
-    old = plane.secrets()["api.glance.database"]
+    old, before = plane.secrets()["api.glance.database"], users(plane)
 
     failed = plane.under_load("fournines rotate passwords")
 
     assert not any(failed.values()), failed
     assert plane.secrets()["api.glance.database"] != old
-    assert users(plane) == [{"glance-alt"}] * 3
+    assert users(plane) == [{"glance", "glance-alt"} - each for each in before]
     plane.assert_no_plan()
 
 

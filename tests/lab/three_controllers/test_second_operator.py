@@ -6,8 +6,12 @@ import shutil
 import signal
 from pathlib import Path
 
+import pytest
+
 from lab.controlplane import ControlPlane
 from lab.three_controllers.test_applying import set_check_interval
+
+pytestmark = pytest.mark.on_lab("controllers")
 
 
 def test_a_second_operator_pulls_waits_for_the_lock_and_needs_the_current_store(plane: ControlPlane,

@@ -2,15 +2,19 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from fournines.layers import firewall
 from lab.agents_on_node import runs_the_real_service, ship
 from lab.conftest import connect, eventually, on
 from lab.controlplane import ControlPlane
 from lab.slow_upload import uploaded_slowly, writes
 from lab.three_controllers import NODES
+
+pytestmark = pytest.mark.on_lab("controllers")
 
 
 def test_latency_critical_daemons_get_real_time_priority_if_allowed(plane: ControlPlane) -> None:
@@ -100,6 +104,15 @@ def test_a_glance_that_cannot_store_images_gets_no_requests(plane: ControlPlane,
     assert on(plane.lab, "ctl3", "bash", "-c", asked) == "100%"
 
 
+@pytest.fixture
+def ctl3_without_firewall(plane: ControlPlane) -> Iterator[None]:
+    """The firewall lets no client reach a member directly."""
+    on(plane.lab, "ctl3", "systemctl", "stop", firewall.UNIT)
+    yield
+    on(plane.lab, "ctl3", "systemctl", "start", firewall.UNIT)
+
+
+@pytest.mark.usefixtures("ctl3_without_firewall")
 def test_a_glance_with_hung_storage_is_drained_and_finishes_its_uploads(
         plane: ControlPlane) -> None:
     """It has more uploads than workers and still answers health checks. Marking it down would cut them."""
@@ -110,8 +123,8 @@ def test_a_glance_with_hung_storage_is_drained_and_finishes_its_uploads(
     with ThreadPoolExecutor() as clients:
         on(plane.lab, "ctl3", *signal, "STOP")
         try:
-            uploads = [clients.submit(uploaded_slowly, plane.lab, "192.168.42.13", plane.secrets(),
-                                      begun.append) for _ in range(3)]
+            uploads = [clients.submit(uploaded_slowly, plane, "192.168.42.13", begun.append)
+                       for _ in range(3)]
             eventually(lambda: len(begun) == len(uploads), "all under way")
             eventually(lambda: on(plane.lab, "ctl3", *said).endswith("images does not answer"), "found out")
             with connect(plane.lab, "192.168.42.13", 9292) as asking:
@@ -120,7 +133,6 @@ def test_a_glance_with_hung_storage_is_drained_and_finishes_its_uploads(
         finally:
             on(plane.lab, "ctl3", *signal, "CONT")
     assert [each.result() for each in uploads] == ["active"] * 3
-    plane.wait_healthy()
 
 
 @pytest.mark.quick
@@ -131,7 +143,7 @@ def test_an_upload_is_synced_on_every_brick(plane: ControlPlane) -> None:
     on(plane.lab, "ctl1", *profile, "start")
     try:
         on(plane.lab, "ctl1", *profile, "info", "clear")
-        assert uploaded_slowly(plane.lab, "192.168.42.101", plane.secrets(), lambda image: None) == "active"
+        assert uploaded_slowly(plane, "192.168.42.101", lambda image: None) == "active"
         asked = on(plane.lab, "ctl1", *profile, "info", "cumulative")
     finally:
         on(plane.lab, "ctl1", *profile, "stop")
@@ -150,7 +162,7 @@ def test_a_restarted_service_finishes_its_requests(plane: ControlPlane) -> None:
         before[node] = process(node)
         on(plane.lab, node, "systemctl", "restart", "--no-block", "glance-api.service")
 
-    assert uploaded_slowly(plane.lab, "192.168.42.101", plane.secrets(), restart) == "active"
+    assert uploaded_slowly(plane, "192.168.42.101", restart) == "active"
     ((node, old),) = before.items()
     eventually(lambda: process(node) not in ("0", old), "its new process")
     plane.wait_healthy()

@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
+import pytest
+
 from lab import stalls
+
+pytestmark = pytest.mark.on_lab("controllers")
 
 
 def test_a_download_and_a_dump_may_pause(plane):

@@ -18,6 +18,8 @@ from lab.conftest import on
 from lab.controlplane import ControlPlane
 from lab.three_controllers import NODES
 
+pytestmark = pytest.mark.on_lab("controllers")
+
 
 @pytest.mark.quick
 def test_every_invariant_holds(plane: ControlPlane) -> None:
@@ -103,7 +105,9 @@ def test_lab_forward_reaches_the_vip(plane: ControlPlane) -> None:
     try:
         assert process.stdout is not None
         (address,) = re.findall(r"127\.0\.0\.1:\d+", process.stdout.readline())
-        with urllib.request.urlopen(f"http://{address}/v3", timeout=30) as answer:
+        context = plane.tls_context()
+        context.check_hostname = False   # the certificate is for the VIP
+        with urllib.request.urlopen(f"https://{address}/v3", timeout=30, context=context) as answer:
             assert answer.status == 200
     finally:
         process.send_signal(signal.SIGINT)

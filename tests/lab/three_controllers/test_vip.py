@@ -2,14 +2,20 @@
 
 from __future__ import annotations
 
+import pytest
+
+from fournines.api.context import open_cluster
+from fournines.layers import backends
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane
 from lab.three_controllers import NODES
 
+pytestmark = pytest.mark.on_lab("controllers")
+
 # A cache client that idles while the VIP leaves its node. Prints how its next request ends.
 LEFT_BEHIND = """
-import socket, subprocess, time
-idle = socket.create_connection(("192.168.42.101", 11211), 10)
+import socket, subprocess, sys, time
+idle = socket.create_connection(("192.168.42.101", int(sys.argv[1])), 10)
 subprocess.run(["systemctl", "stop", "keepalived"], check=True)
 end = time.monotonic() + 20
 while (ping := subprocess.run(["ping", "-c1", "-W1", "192.168.42.101"], capture_output=True)).returncode:
@@ -40,8 +46,9 @@ def test_the_vip_has_one_holder_after_keepalived_is_killed(plane: ControlPlane) 
 def test_a_local_client_of_the_old_holder_gets_a_reset(plane: ControlPlane) -> None:
     """Otherwise each pooled connection of that node's APIs would cost a later request a timeout."""
     (holder,) = plane.owners("192.168.42.101", NODES)
+    port = backends.cache_port(open_cluster(plane.file).cluster)
     try:
-        assert on(plane.lab, holder, "python3", "-c", LEFT_BEHIND) == "ConnectionResetError"
+        assert on(plane.lab, holder, "python3", "-c", LEFT_BEHIND, str(port)) == "ConnectionResetError"
     finally:
         on(plane.lab, holder, "systemctl", "start", "keepalived")
     plane.wait_healthy()

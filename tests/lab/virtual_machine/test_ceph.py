@@ -13,6 +13,8 @@ from lab.ceph import ceph
 from lab.conftest import eventually, on
 from lab.controlplane import EXAMPLE, ControlPlane
 
+pytestmark = pytest.mark.on_lab("virtual-machine")
+
 FAILED_DISK, NEARLY_FULL = "every Ceph disk works and has an OSD", "no Ceph OSD or pool is nearly full"
 ALERTS = EXAMPLE.parents[1] / "monitoring" / "alerts.yml"
 SCRIPT = "/usr/lib/fournines/ceph_query.py"

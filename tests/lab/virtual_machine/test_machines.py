@@ -4,10 +4,14 @@ from __future__ import annotations
 
 import os
 
+import pytest
+
 from fournines.lab.drivers.driver import Power
 from lab.ceph import osd_starts
 from lab.conftest import eventually, on, pings, reset_through_bmc
 from lab.controlplane import ControlPlane
+
+pytestmark = pytest.mark.on_lab("virtual-machine")
 
 MANAGEMENT, REPLICATION = "192.168.62.21", "10.0.63.21"
 ACTIVE_LINK = ("cat", "/sys/class/net/bond0/bonding/active_slave")

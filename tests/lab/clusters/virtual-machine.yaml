@@ -1,12 +1,4 @@
-from __future__ import annotations
-
-from collections.abc import Iterator
-
-import pytest
-
-from lab.controlplane import ControlPlane, up_and_applied
-
-FILE = """
+# Ceph on two containers and the virtual machine vm1, which has a disk and a bond with VLANs.
 cluster: virtualtest
 release: 2026.1
 recovery: {recover_within: 30s}
@@ -26,13 +18,3 @@ layers:
     node_devices: {vm1: [/dev/sdb]}
     clients:
       - {user: tester, pools: [volumes], nodes: [ctl1], group: root}
-"""
-
-
-@pytest.fixture(scope="package")
-def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
-    """Ceph on two containers and the virtual machine vm1, which has a disk and a bond with VLANs."""
-    folder = tmp_path_factory.mktemp("virtual")
-    (folder / "template.yaml").write_text(FILE)
-    with up_and_applied(folder, folder / "template.yaml", {}) as made:
-        yield made

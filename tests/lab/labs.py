@@ -1,0 +1,112 @@
+"""The labs that tests share. A module names one with ``pytestmark = pytest.mark.on_lab(NAME)``."""
+
+from __future__ import annotations
+
+import tempfile
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from fournines.lab.lab import Lab
+from lab.conftest import on
+from lab.controlplane import EXAMPLE, HEALTHY_TIMEOUT_S, on_release
+from lab.package_updates import Archive, put
+from selection import RELEASES
+
+EXAMPLES, OWN_FILES = EXAMPLE.parent, Path(__file__).with_name("clusters")
+
+
+@dataclass(frozen=True, slots=True)
+class Recipe:
+    """How to build a lab."""
+
+    example: Path
+    changes: Mapping[str, str] = field(default_factory=dict)
+    """Replacements in the example's text. They give the cluster a name that no user's lab has."""
+    before: Callable[[Lab], None] | None = None
+    """Runs on the booted nodes before the first apply."""
+    shared_disks: bool = False
+    """The host must be able to provide them."""
+    healthy_within_s: float = HEALTHY_TIMEOUT_S
+
+
+def _controllers(release: str) -> Recipe:
+    name = {"cluster: demo": "cluster: controllers"}
+    if release == "zed":
+        return Recipe(EXAMPLES / "three-controllers-zed.yaml", name)
+    return Recipe(EXAMPLE, {**name, **on_release(release),
+                            "[keystone, glance]": "[keystone, glance, placement], workers: 1"})
+
+
+def _install_older_haproxy(lab: Lab) -> None:
+    with tempfile.TemporaryDirectory() as folder:
+        archive = Archive(Path(folder), "trixie")
+        older = archive.download("haproxy", archive.versions("haproxy")[-1]).read_bytes()
+    for machine in lab.machines:
+        put(machine, "/var/tmp/older.deb", older)
+        on(lab, machine.name, "dpkg", "--force-confold", "--install", "/var/tmp/older.deb")
+
+
+def _create_databases(lab: Lab) -> None:
+    statements = ("CREATE DATABASE cloud;\nCREATE TABLE cloud.images (id INT PRIMARY KEY) ENGINE=InnoDB;\n"
+                  "INSERT INTO cloud.images VALUES (1), (2);")
+    on(lab, "node1", "sh", "-c", f"echo '{statements}' | mariadbd --no-defaults --user=mysql --bootstrap "
+                                 "--innodb-buffer-pool-size=16M --innodb-buffer-pool-size-max=16M")
+
+
+def _second_link() -> dict[str, str]:
+    changes = {"  public:     {cidr": "  replication: {cidr: 10.0.54.0/24}\n  public:     {cidr"}
+    for end in (11, 12, 13):
+        changes[f"public: 198.51.100.{end},"] = f"replication: 10.0.54.{end}, public: 198.51.100.{end},"
+    return changes
+
+
+def _only_membership() -> dict[str, str]:
+    text = _ACTIVE_PASSIVE.read_text()
+    other_layers = text[text.index("  database:"):text.index("  membership:")]
+    return {"  api:      192.168.42.103": "# ", other_layers: "",
+            "{backend_clients: [192.168.42.254]}": "{}"}
+
+
+_CLOUD, _ACTIVE_PASSIVE = EXAMPLES / "cloud.yaml", EXAMPLES / "three-node-active-passive-zed.yaml"
+
+BY_RELEASE: Mapping[str, Callable[[str], Recipe]] = {"controllers": _controllers}
+"""The labs whose tests run once for each of ``RELEASES``."""
+
+LABS: Mapping[str, Recipe] = {
+    "controllers": _controllers(RELEASES[0]),
+    # On 2025.1, Keystone is a Debian package too.
+    "packaged": Recipe(EXAMPLE, {"cluster: demo": "cluster: packaged", **on_release("2025.1"),
+                                 "recover_within: 5s": "recover_within: 30s"}, _install_older_haproxy),
+    "backup": Recipe(EXAMPLE, {"cluster: demo": "cluster: backups",
+                               "  cache:": "  backup: {keep: 2, copy: [cp, '{}', /srv/copied]}\n  cache:"}),
+    "cloud": Recipe(_CLOUD, {"cluster: cloud": "cluster: cloudtest"}),
+    "optional-services": Recipe(_CLOUD, {
+        "cluster: cloud": "cluster: optionaltest",
+        "neutron, cinder]": "neutron, cinder, swift, octavia, heat, horizon]\n    s3: true",
+        "  ovn:\n": "  swift: {plain_directory: true, part_power: 6}\n  ovn:\n",
+        "    hypervisor: qemu": "    consoles: [novnc, spice]\n    hypervisor: qemu"}),
+    "instance-recovery": Recipe(_CLOUD, {
+        "cluster: cloud": "cluster: recovertest", "cinder]": "cinder, masakari]", **_second_link(),
+        "  database: {}": "  membership: {fencing: lab}\n  instances: {recover: true}\n  database: {}"}),
+    "production": Recipe(EXAMPLES / "production-lab.yaml",
+                         {"cluster: production-lab": "cluster: productiontest"}, healthy_within_s=1800.0),
+    "ceph": Recipe(OWN_FILES / "ceph.yaml"),
+    "virtual-machine": Recipe(OWN_FILES / "virtual-machine.yaml"),
+    # The next two have a longer recovery target than their example, because the lab host is busy.
+    "pacemaker": Recipe(_ACTIVE_PASSIVE, {"cluster: active-passive": "cluster: actpass", **_only_membership(),
+                                          "recover_within: 20s": "recover_within: 30s"}),
+    "groups": Recipe(_ACTIVE_PASSIVE, {"cluster: active-passive": "cluster: groups",
+                                       "recover_within: 20s": "recover_within: 30s",
+                                       "    services: [keystone": "    workers: 1\n    services: [keystone"}),
+    "drbd": Recipe(EXAMPLES / "guide-two-node-zed.yaml",
+                   {"cluster: guide": "cluster: test-guide",
+                    "vip: mysql,": "vip: mysql, existing_data: node1,"}, _create_databases),
+    "san": Recipe(EXAMPLES / "three-node-shared-disk.yaml", {"cluster: shared-disk": "cluster: test-san"},
+                  shared_disks=True),
+}
+
+
+def recipe_of(name: str, release: str) -> Recipe:
+    """``release`` matters only for the labs in ``BY_RELEASE``."""
+    return BY_RELEASE[name](release) if name in BY_RELEASE else LABS[name]
