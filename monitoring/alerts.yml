@@ -79,6 +79,16 @@ groups:
           summary: "{{ $labels.cluster }}: does not hold: {{ $labels.invariant }}"
           description: Run fournines verify for the reason and the remedy.
 
+      - alert: FourninesResourceStuck
+        expr: fournines_stuck_resource_seconds
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.cluster }}: {{ $labels.kind }} {{ $labels.id }} is stuck in {{ $labels.status }}"
+          description: >-
+            Its project is {{ $labels.project }}, and its host {{ or $labels.host "unknown" }}.
+            Run fournines repair --dry-run.
+
       - alert: FourninesStorageNearlyFull
         expr: fournines_storage_health_check{check=~".*FULL"}
         for: 2m

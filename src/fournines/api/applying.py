@@ -99,7 +99,8 @@ async def apply_connected(opened: Opened, store: SecretStore, nodes: Mapping[str
                 on_event(event)
 
             return await run_plan(plan, blueprint, nodes, tell, store.mask, stop=stopping, resumes=resumes,
-                                  comes_late_s=_JOINED_S if members.joining else COMES_LATE_S)
+                                  comes_late_s=_JOINED_S if members.joining else COMES_LATE_S,
+                                  work_timeout_s=opened.work_timeout_s)
 
     changes = await pending(opened, store, nodes)
     blueprint = compiled(opened)

@@ -56,6 +56,8 @@ class Opened:
     """The nodes may run another release than the file names."""
     repairing: bool = field(default=False, kw_only=True)
     """The same, but only during an unfinished upgrade: a lost node is being replaced or removed."""
+    work_timeout_s: float | None = field(default=None, kw_only=True)
+    """How long tenants' jobs may delay the stop of a daemon. By default, no job is broken."""
 
     @property
     def state(self) -> Path:

@@ -13,7 +13,7 @@ from fournines.blueprint.ports import Port
 from fournines.blueprint.predicate import Fact, Predicate
 from fournines.blueprint.resources import Resources
 from fournines.blueprint.snapshot import Probe, Snapshot
-from fournines.blueprint.steps import Meter, Service, Step
+from fournines.blueprint.steps import Meter, Pause, Service, Step
 from fournines.cluster.needs import SecretKind as SecretKind  # re-exported for the layers
 from fournines.cluster.needs import SecretNeed as SecretNeed
 from fournines.findings import Severity
@@ -215,6 +215,35 @@ class StorageReport:
 
 
 @dataclass(frozen=True, slots=True)
+class StuckResource:
+    """A tenant's resource that has been in a transitional state for too long."""
+
+    kind: str
+    id: str
+    project: str
+    host: str
+    """The node whose daemon works on it, or empty if none is recorded."""
+    status: str
+    for_s: int
+    """How long it has been unchanged."""
+    location: str = ""
+    """For a volume, its back end and size."""
+    source: int = 0
+    """Which of its layer's listings found it."""
+
+    @property
+    def duration(self) -> str:
+        """Such as ``25 min``."""
+        if self.for_s < 120:
+            return f"{self.for_s} s"
+        return f"{self.for_s // 60} min" if self.for_s < 2 * 3600 else f"{self.for_s // 3600} h"
+
+    def __str__(self) -> str:
+        where = f" on {self.host}" if self.host else ""
+        return f"{self.kind} {self.id} of project {self.project}: {self.status}{where} for {self.duration}"
+
+
+@dataclass(frozen=True, slots=True)
 class Contribution:
     """Phase two: a layer's desired state, steps and checks. Packages and paths are keyed by node name."""
 
@@ -241,3 +270,7 @@ class Contribution:
     """Each reads one storage system's report from the probes."""
     release_parts: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     """The parts of the release's virtual environment. The engine moves them here from ``packages``."""
+    pauses: Mapping[str, Mapping[str, Pause]] = field(default_factory=dict)
+    """For any layer's units, by unit: the ``Step.pause`` of its restart."""
+    stuck: tuple[Callable[[Snapshot], tuple[StuckResource, ...]], ...] = ()
+    """Each reads tenants' stuck resources from the probes."""

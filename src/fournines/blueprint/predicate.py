@@ -203,6 +203,11 @@ class Not:
         return f"not ({self.part})"
 
 
+def unless_false(part: Predicate) -> Predicate:
+    """The part is not known to be false. Unknown becomes true."""
+    return Not(Surely(Not(part)))
+
+
 @dataclass(frozen=True, slots=True)
 class Answers:
     """The probe has a value on this node. False if it is ``Absent``, and unknown if the node is ``Gone``."""

@@ -56,6 +56,8 @@ class Gate:
     timeout_s: float
     meter: Meter | None = None
     """With it, the timeout counts from the last progress."""
+    for_work: bool = False
+    """It waits for tenants' jobs. The operator may set a time after which the step goes on regardless."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,6 +95,18 @@ class Step:
     """Rolling steps of one group and wave change each node together."""
     notice: str = ""
     """What tenants notice of it, for plans. Empty if other members take over."""
+    pause: Mapping[str, Pause] = field(default_factory=dict)
+    """By node: how its running jobs finish before the requests. Only for a member that is ready."""
+
+
+@dataclass(frozen=True, slots=True)
+class Pause:
+    """Keeps new work away from a member while it is changed."""
+
+    hold: Step
+    """A FIRST step whose gate waits for the running jobs. It is left out unless its precondition holds."""
+    release: Mapping[str, tuple[Request, ...]]
+    """For the node that ran ``hold``: what undoes it. It also runs after a failure or Ctrl-C."""
 
 
 # The names of the steps that the engine derives. Layers refer to those steps only through these functions,

@@ -30,7 +30,7 @@ from fournines.cli import (
     secret_import,
     status,
 )
-from fournines.cli.operations import backup, ceph, maintenance, members, node, upgrade
+from fournines.cli.operations import backup, ceph, maintenance, members, node, repair, upgrade
 from fournines.errors import ClusterFileError, FourninesError, Interrupted
 
 app = typer.Typer(
@@ -41,6 +41,7 @@ app = typer.Typer(
 for part in (init, check, audit, apply, pull, credentials, secret_import, status, backup, upgrade):
     part.add_to(app)
 maintenance.add_to(app)
+repair.add_to(app)
 app.add_typer(node.app, name="node")
 members.register()
 app.add_typer(ceph.app, name="ceph")

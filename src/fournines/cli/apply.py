@@ -22,7 +22,9 @@ from fournines.cli.options import (
     SshConfig,
     Verbose,
     ViaOption,
+    WorkTimeout,
     Yes,
+    open_for_restarts,
 )
 
 rotating = typer.Typer(no_args_is_help=True, help="Rotate keys, passwords and certificates.")
@@ -88,6 +90,7 @@ def apply(
         metavar="[FILE | PLAN.json]", help=f"{FILE_HELP} Or a saved plan.")] = None,
     as_json: JsonEvents = False, via: ViaOption = Via.AUTO, ssh_config: SshConfig = None,
     verbose: Verbose = False, no_preflight: NoPreflight = False, yes: Yes = False,
+    work_timeout: WorkTimeout = None,
 ) -> int:
     """Bring the nodes to the state in the cluster file, then check every invariant.
 
@@ -107,7 +110,7 @@ def apply(
     from fournines.engine import plan_file
 
     saved = plan_file.load(file) if file is not None and file.suffix == ".json" else None
-    opened = open_cluster(saved.cluster_file if saved else file)
+    opened = open_for_restarts(saved.cluster_file if saved else file, work_timeout)
     opened.tell_warnings()
     return bring_about(opened, via, ssh_config, as_json=as_json, saved=saved.plan if saved else None,
                        verbose=verbose, preflight=not no_preflight, overview=True,

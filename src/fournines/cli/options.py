@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import sys
+from dataclasses import replace
 from pathlib import Path
 from typing import Annotated, TypeAlias
 
 import typer
 
 from fournines.api.connection import Via
+from fournines.api.context import Opened, open_cluster
 from fournines.cluster.notation import Wrong, parse_duration
 from fournines.errors import FourninesError, Refused
 
@@ -31,6 +33,9 @@ JsonOperation: TypeAlias = Annotated[bool, typer.Option(
     "--json", help="Print each event as one line of JSON. The last, OperationEnded, has the outcome. "
                    "With --dry-run, print the plan as JSON.")]
 Yes: TypeAlias = Annotated[bool, typer.Option("--yes", help="Do not ask for confirmation.")]
+WorkTimeout: TypeAlias = Annotated[str | None, typer.Option(
+    "--work-timeout", metavar="TIME", help="Stop a daemon after this long even if tenants' jobs still run on "
+                                           "it. Default: wait for up to an hour, then fail.")]
 ViaOption: TypeAlias = Annotated[Via, typer.Option(
     "--via", help="Use the lab, or real hosts over SSH. auto: the lab if it is running.")]
 SshConfig: TypeAlias = Annotated[Path | None, typer.Option(
@@ -56,3 +61,9 @@ def duration(option: str, typed: str, longest: str) -> float:
     if not 1 <= seconds <= parse_duration(longest):
         raise FourninesError(f"{option} is {typed}", hint=f"write a time from 1s to {longest}")
     return seconds
+
+
+def open_for_restarts(file: Path | None, work_timeout: str | None) -> Opened:
+    """Open the cluster file for a command that has the option ``--work-timeout``."""
+    limit_s = None if work_timeout is None else duration("--work-timeout", work_timeout, "1440m")
+    return replace(open_cluster(file), work_timeout_s=limit_s)

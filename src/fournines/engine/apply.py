@@ -65,7 +65,7 @@ class ActionOutcome(StrEnum):
 async def apply(plan: Plan, blueprint: Blueprint, nodes: Mapping[str, Node], tell: Tell, mask: Mask, *,
                 stop: asyncio.Event | None = None, resumes: str = "",
                 comes_late_s: float = COMES_LATE_S, always_wait: bool = False, without: Sequence[str] = (),
-                paced: bool = False) -> ApplyEnded:
+                paced: bool = False, work_timeout_s: float | None = None) -> ApplyEnded:
     """Run the plan, and pass each event to ``tell`` with secrets masked. Raises ``Refused`` if it is blocked.
 
     Once ``stop`` is set, requests in flight finish and no new one starts. Cancelling does not wait: the
@@ -74,11 +74,12 @@ async def apply(plan: Plan, blueprint: Blueprint, nodes: Mapping[str, Node], tel
 
     After the last action, the invariants get up to ``comes_late_s`` seconds to hold, and longer while data
     move. After an empty plan they are checked once, unless ``always_wait``. ``without`` and ``paced`` are as
-    for ``check``.
+    for ``check``. With ``work_timeout_s``, a daemon is stopped after that long even if its jobs still run.
     """
     if plan.blocking:
         raise Refused("\n".join(finding.summary for finding in plan.blocking), hint=plan.blocking[0].remedy)
-    run = _Run(plan, blueprint, nodes, lambda event: tell(masked(event, mask)), stop or asyncio.Event())
+    run = _Run(plan, blueprint, nodes, lambda event: tell(masked(event, mask)), stop or asyncio.Event(),
+               work_timeout_s)
     return await run.execute(resumes, comes_late_s if plan.actions or always_wait else 0.0, without, paced)
 
 
@@ -86,9 +87,9 @@ class _Run:
     """One running apply."""
 
     def __init__(self, plan: Plan, blueprint: Blueprint, nodes: Mapping[str, Node], tell: Tell,
-                 stop: asyncio.Event) -> None:
+                 stop: asyncio.Event, work_timeout_s: float | None) -> None:
         self._plan, self._blueprint, self._nodes, self._tell, self._stop = plan, blueprint, nodes, tell, stop
-        self._acting = Acting(blueprint, nodes, tell, stop)
+        self._acting = Acting(blueprint, nodes, tell, stop, work_timeout_s)
         self._steps = {step.name: step for step in blueprint.steps}
         self._needs = blueprint.needs
         self._outcomes: dict[tuple[str, str], ActionOutcome] = {}

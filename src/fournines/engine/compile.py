@@ -18,6 +18,7 @@ from fournines.blueprint.contribution import (
     SelfTest,
     Singleton,
     StorageReport,
+    StuckResource,
 )
 from fournines.blueprint.files import NodeDirectory, NodeFile
 from fournines.blueprint.predicate import Predicate
@@ -63,6 +64,7 @@ class Blueprint:
     computes: frozenset[str] = frozenset()
     """The compute-only nodes. They are changed in batches, and skipped if they are down or fail."""
     storage: tuple[Callable[[Snapshot], StorageReport | None], ...] = ()
+    stuck: tuple[Callable[[Snapshot], tuple[StuckResource, ...]], ...] = ()
 
     def step(self, name: str) -> Step:
         """The step with that name. Raises KeyError."""
@@ -125,8 +127,9 @@ def compile(cluster: Cluster, timers: Timers, secrets: Mapping[str, str],
     environment = install.steps(site, parts.values())
     nodes = tuple(node.name for node in cluster.nodes)
     handovers = {unit: steps for part in parts.values() for unit, steps in part.handovers.items()}
+    pauses = {unit: by_node for part in parts.values() for unit, by_node in part.pauses.items()}
     services = {layer: [service_steps(layer, service, part.files, _gates(service, parts),
-                                      handovers.get(service.unit))
+                                      handovers.get(service.unit), pauses.get(service.unit))
                         for service in part.services] for layer, part in parts.items()}
     stamps: Stamps = {step: left for group in services.values() for each in group
                       for step, left in each.stamps.items()}
@@ -144,6 +147,7 @@ def compile(cluster: Cluster, timers: Timers, secrets: Mapping[str, str],
         singletons=tuple(item for part in parts.values() for item in part.singletons),
         members=tuple(item for part in parts.values() for item in part.members),
         storage=tuple(item for part in parts.values() for item in part.storage),
+        stuck=tuple(item for part in parts.values() for item in part.stuck),
         self_tests=tuple(item for part in parts.values() for item in part.self_tests))
     probes = (*_own_probes(blueprint, parts, install.marks(site, parts.values())),
               *(probe for part in parts.values() for probe in part.probes))

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping, Sequence
+from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
 from functools import partial
 from typing import Generic, TypeVar
@@ -20,7 +20,7 @@ from fournines.blueprint.requests import (
     WriteFile,
 )
 from fournines.blueprint.snapshot import Snapshot, combined
-from fournines.blueprint.steps import Gate, On, Step
+from fournines.blueprint.steps import Gate, On, Pause, Step
 from fournines.engine.compile import Blueprint
 from fournines.engine.environment import wheels
 from fournines.engine.events import ActionBegan, ActionWaiting, Event
@@ -38,7 +38,7 @@ from fournines.engine.steps.desired_state import FILES, PACKAGES, UNITS
 from fournines.engine.steps.service_steps import writes
 from fournines.engine.verify import not_true
 from fournines.engine.wait import Movement, metering, wait_until
-from fournines.errors import GateTimeout, Interrupted, Refused, RequestFailed
+from fournines.errors import FourninesError, GateTimeout, Interrupted, Refused, RequestFailed
 from fournines.nodes.node import Node
 
 Result = TypeVar("Result")
@@ -48,13 +48,16 @@ DAEMON_RELOAD = Unit("daemon-reload")
 _BATCH_BYTES = 4 << 20
 _SLOWEST_BYTES_PER_S = 50_000   # a batch of computes shares the workstation's link
 _ENGINE_PROBES = (FILES, PACKAGES, UNITS)
+_JOBS_GO_ON = ("run the same command to keep waiting, or add --work-timeout 1s to go on regardless; "
+               "fournines repair frees resources that are stuck")
 
 
 class Acting:
     """Runs the actions of one apply."""
 
     def __init__(self, blueprint: Blueprint, nodes: Mapping[str, Node], tell: Tell,
-                 stop: asyncio.Event) -> None:
+                 stop: asyncio.Event, work_timeout_s: float | None = None) -> None:
+        self._work_timeout_s = work_timeout_s
         self._blueprint, self._nodes, self._tell, self._stop = blueprint, nodes, tell, stop
         self._reloads = {name: Reloads(node) for name, node in nodes.items()}
         self._polls: dict[tuple[frozenset[Asked], tuple[str, ...]], _Shared[Snapshot]] = {}
@@ -76,25 +79,57 @@ class Acting:
         node = decision.node
         self._tell(ActionBegan(step.name, node, decision.because))
         requests = still_needed(step.do[node], snapshot, node)
-        if node in step.handover and await self._hand_over(step, node):
-            self._refuse(step, decision, await self._observe(self._conditions(step, node)))
-        if step.until is None:
-            await self._run(node, requests)
-        else:
-            await self._run_until(step, node, requests, step.until)
-        stamp = self._blueprint.stamps.get(step.name, {}).get(node)
-        if stamp is not None:
-            await self._run(node, writes([stamp]))
+        async with self._paused(step, node) as has_waited:
+            has_moved = node in step.handover and await self._hand_over(step, node)
+            if has_waited or has_moved:
+                self._refuse(step, decision, await self._observe(self._conditions(step, node)))
+            if step.until is None:
+                await self._run(node, requests)
+            else:
+                await self._run_until(step, node, requests, step.until)
+            stamp = self._blueprint.stamps.get(step.name, {}).get(node)
+            if stamp is not None:
+                await self._run(node, writes([stamp]))
         return ""
+
+    @asynccontextmanager
+    async def _paused(self, step: Step, node: str) -> AsyncIterator[bool]:
+        """Keep new work away from the member, and let its jobs finish. Yields whether that was done."""
+        pause = step.pause.get(node)
+        is_ready = pause is not None and await self.gate_holds(step, node)
+        runner = await self._runner(pause.hold, node) if pause and is_ready else ""
+        if pause is None or not runner:
+            yield False
+            return
+        try:
+            await self._run(runner, pause.hold.do[runner])
+            if pause.hold.until is not None:
+                await self._wait(step, node, pause.hold.until)
+            yield True
+        except FourninesError:
+            with suppress(FourninesError):   # the first error says more, and the next apply releases it
+                await self._release(runner, pause)
+            raise
+        await self._release(runner, pause)
+
+    async def _release(self, runner: str, pause: Pause) -> None:
+        if requests := pause.release.get(runner):
+            await _send(self._nodes[runner], requests)
+
+    async def _runner(self, first: Step, node: str) -> str:
+        """The node on which a FIRST step is needed and allowed now, or an empty string."""
+        snapshot = await self._observe(self._conditions(first, node))
+        (decision,) = decide(first, snapshot)
+        is_due = decision.verdict is DecisionKind.ACT and precondition_holds(first, decision, snapshot)
+        return decision.node if is_due else ""
 
     async def _hand_over(self, step: Step, node: str) -> bool:
         """Move the node's role away, if it has one that can move. Returns whether it did."""
         move = step.handover[node]
-        snapshot = await self._observe(self._conditions(move, node))
-        (decision,) = decide(move, snapshot)
-        if decision.verdict is not DecisionKind.ACT or not precondition_holds(move, decision, snapshot):
+        runner = await self._runner(move, node)
+        if not runner:
             return False
-        await self._run(decision.node, move.do[decision.node])
+        await self._run(runner, move.do[runner])
         if move.until is not None:
             await self._wait(step, node, move.until)
         return True
@@ -201,11 +236,21 @@ class Acting:
             return evaluate(gate.holds, await self._observe(pairs), node)
 
         def progress(last_seen: str, elapsed_s: float) -> None:
-            self._tell(ActionWaiting(step.name, node, waiting_for, last_seen, elapsed_s, gate.timeout_s))
+            self._tell(ActionWaiting(step.name, node, waiting_for, last_seen, elapsed_s, timeout_s))
 
         waiting_for = f"{node}: {gate.holds}"
-        await wait_until(poll, waiting_for, gate.timeout_s, progress=progress, stop=self._stop,
-                         movement=movement)
+        limit_s = self._work_timeout_s if gate.for_work else None
+        timeout_s = limit_s or gate.timeout_s
+        try:
+            await wait_until(poll, waiting_for, timeout_s, progress=progress, stop=self._stop,
+                             movement=movement)
+        except GateTimeout as timeout:
+            if limit_s:
+                progress(f"going on, although {timeout.last_seen}", limit_s)
+            elif gate.for_work:
+                raise GateTimeout(waiting_for, timeout_s, timeout.last_seen, hint=_JOBS_GO_ON) from None
+            else:
+                raise
 
 
 class _Shared(Generic[Result]):

@@ -7,7 +7,7 @@ from dataclasses import asdict, dataclass, field
 from datetime import UTC, datetime
 from enum import StrEnum
 
-from fournines.blueprint.contribution import Members, SelfTest, Singleton, StorageReport
+from fournines.blueprint.contribution import Members, SelfTest, Singleton, StorageReport, StuckResource
 from fournines.blueprint.drained import drained_nodes
 from fournines.blueprint.predicate import evaluate, holders
 from fournines.blueprint.snapshot import Snapshot
@@ -118,6 +118,8 @@ class Status:
     """By node, the OpenStack releases of its services. A node has two while an upgrade moves it."""
     upgrade: str = ""
     """What is left of a change of release, if anything."""
+    stuck: tuple[StuckResource, ...] = ()
+    """Tenants' resources that have been in a transitional state for too long: the oldest of each kind."""
 
     @property
     def state(self) -> State:
@@ -157,7 +159,8 @@ def status(cluster: Cluster, blueprint: Blueprint, snapshot: Snapshot) -> Status
                   tuple(_losses(cluster, members)),
                   tuple(_self_test(item, snapshot) for item in blueprint.self_tests), drained_nodes(snapshot),
                   _services(checked), _unmet(checked, required=True), _unmet(checked, required=False),
-                  tuple(filter(None, (read(snapshot) for read in blueprint.storage))))
+                  tuple(filter(None, (read(snapshot) for read in blueprint.storage))),
+                  stuck=tuple(resource for read in blueprint.stuck for resource in read(snapshot)))
 
 
 def _worst_first(checked: Iterable[Checked]) -> list[Checked]:

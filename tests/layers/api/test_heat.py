@@ -7,11 +7,11 @@ import sys
 from types import SimpleNamespace
 
 import pytest
+from fournines.layers.api.node.stack_guard import MISSED, Engines, State, abandoned
 
 from fournines.errors import ClusterFileError
 from fournines.layers.api import records
 from fournines.layers.api.node import heat_ec2token, stack_guard
-from fournines.layers.api.node.stack_guard import MISSED, Engines, State, abandoned
 from fournines.layers.api.services import heat
 
 from .optional import cloud, listener, options

@@ -16,8 +16,10 @@ from fournines.cli.options import (
     SshConfig,
     Verbose,
     ViaOption,
+    WorkTimeout,
     Yes,
     duration,
+    open_for_restarts,
 )
 
 NodeName = Annotated[str, typer.Argument(metavar="NODE", help="The node, as named in the cluster file.")]
@@ -32,20 +34,20 @@ def add_to(app: typer.Typer) -> None:
 
 def drain(node: NodeName, file: MaybeFile = None, dry_run: DryRun = False, as_json: JsonOperation = False,
           via: ViaOption = Via.AUTO, ssh_config: SshConfig = None, verbose: Verbose = False,
-          yes: Yes = False) -> int:
+          yes: Yes = False, work_timeout: WorkTimeout = None) -> int:
     """Move all roles and work off a node, so that it can be stopped.
 
     It moves VIPs, API requests, the database writer, the cache, queue leaders, routers, running instances
-    and Pacemaker's resources, and sets Ceph's noout. The node stays drained after a reboot. Refuses if the
-    cluster could not do without the node.
+    and Pacemaker's resources, sets Ceph's noout, and waits for the node's running jobs. The node stays
+    drained after a reboot. Refuses if the cluster could not do without the node.
 
     Examples: `fournines node drain ctl1` · `fournines node drain cmp2 cluster.yaml --dry-run`
     """
     from fournines.api.operations import maintenance
     from fournines.cli.operations.run import run_operation
 
-    return run_operation(open_cluster(file), maintenance.drain(node), dry_run=dry_run, as_json=as_json,
-                         via=via, ssh_config=ssh_config, verbose=verbose, yes=yes)
+    return run_operation(open_for_restarts(file, work_timeout), maintenance.drain(node), dry_run=dry_run,
+                         as_json=as_json, via=via, ssh_config=ssh_config, verbose=verbose, yes=yes)
 
 
 def resume(node: NodeName, file: MaybeFile = None, dry_run: DryRun = False, as_json: JsonOperation = False,
@@ -70,7 +72,7 @@ def reboot(
         "How long each node may take to boot, and then the cluster to become healthy. The second wait goes "
         "on while data move."))] = "15m",
     dry_run: DryRun = False, yes: Yes = False, as_json: JsonOperation = False, via: ViaOption = Via.AUTO,
-    ssh_config: SshConfig = None, verbose: Verbose = False,
+    ssh_config: SshConfig = None, verbose: Verbose = False, work_timeout: WorkTimeout = None,
 ) -> int:
     """Reboot the nodes one at a time: drain, reboot, wait until the cluster is healthy, resume.
 
@@ -83,5 +85,5 @@ def reboot(
     from fournines.cli.operations.run import run_operation
 
     operation = maintenance.reboot(nodes or (), within_s=duration("--wait", wait, "120m"))
-    return run_operation(open_cluster(file), operation, dry_run=dry_run, yes=yes, as_json=as_json, via=via,
-                         ssh_config=ssh_config, verbose=verbose)
+    return run_operation(open_for_restarts(file, work_timeout), operation, dry_run=dry_run, yes=yes,
+                         as_json=as_json, via=via, ssh_config=ssh_config, verbose=verbose)

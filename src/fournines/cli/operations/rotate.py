@@ -9,7 +9,17 @@ import typer
 
 from fournines.api.connection import Via, is_lab
 from fournines.api.context import open_cluster
-from fournines.cli.options import DryRun, JsonOperation, MaybeFile, SshConfig, Verbose, ViaOption, Yes
+from fournines.cli.options import (
+    DryRun,
+    JsonOperation,
+    MaybeFile,
+    SshConfig,
+    Verbose,
+    ViaOption,
+    WorkTimeout,
+    Yes,
+    open_for_restarts,
+)
 from fournines.cluster.rotation import Accounts
 
 Install = Annotated[bool, typer.Option(
@@ -32,6 +42,7 @@ def passwords(
         "--only", help="Rotate only this kind of account. May be repeated.")] = None,
     dry_run: DryRun = False, as_json: JsonOperation = False, via: ViaOption = Via.AUTO,
     ssh_config: SshConfig = None, verbose: Verbose = False, yes: Yes = False,
+    work_timeout: WorkTimeout = None,
 ) -> int:
     """Give the services new database, broker and Keystone passwords while they keep serving.
 
@@ -45,7 +56,7 @@ def passwords(
     from fournines.api.operations.rotation import rotate_passwords
     from fournines.cli.operations.run import run_operation
 
-    opened = open_cluster(file)
+    opened = open_for_restarts(file, work_timeout)
     return run_operation(opened, rotate_passwords(only or (), on_lab=is_lab(opened, via)), dry_run=dry_run,
                          as_json=as_json, via=via, ssh_config=ssh_config, verbose=verbose, yes=yes)
 
@@ -128,7 +139,7 @@ def ca(
         "--prepare", help="Stop once the nodes trust both CAs, so that you can give clients the new one.")]
     = False,
     dry_run: DryRun = False, yes: Yes = False, as_json: JsonOperation = False, via: ViaOption = Via.AUTO,
-    ssh_config: SshConfig = None, verbose: Verbose = False,
+    ssh_config: SshConfig = None, verbose: Verbose = False, work_timeout: WorkTimeout = None,
 ) -> int:
     """Replace the cluster's generated CA while the cloud keeps serving.
 
@@ -141,6 +152,6 @@ def ca(
     from fournines.api.operations.certificates import replace_ca
     from fournines.cli.operations.run import run_operation
 
-    opened = open_cluster(file)
+    opened = open_for_restarts(file, work_timeout)
     return run_operation(opened, replace_ca(prepare=prepare, on_lab=is_lab(opened, via)), dry_run=dry_run,
                          yes=yes, as_json=as_json, via=via, ssh_config=ssh_config, verbose=verbose)

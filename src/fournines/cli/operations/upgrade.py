@@ -7,8 +7,17 @@ from typing import Annotated
 import typer
 
 from fournines.api.connection import Via
-from fournines.api.context import open_cluster
-from fournines.cli.options import DryRun, JsonOperation, MaybeFile, SshConfig, Verbose, ViaOption, Yes
+from fournines.cli.options import (
+    DryRun,
+    JsonOperation,
+    MaybeFile,
+    SshConfig,
+    Verbose,
+    ViaOption,
+    WorkTimeout,
+    Yes,
+    open_for_restarts,
+)
 
 
 def add_to(app: typer.Typer) -> None:
@@ -28,6 +37,7 @@ def upgrade(
         "--stop-after-first", help="End a change of release after the first controller.")] = False,
     rollback: Annotated[bool, typer.Option(
         "--rollback", help="Undo a change of release that has not passed its point of no return.")] = False,
+    work_timeout: WorkTimeout = None,
 ) -> int:
     """Install updates one node at a time, or move to the OpenStack release in the file.
 
@@ -46,5 +56,5 @@ def upgrade(
 
     chosen = operation(nodes or (), refresh=not no_refresh, stop_after_first=stop_after_first,
                        rollback=rollback)
-    return run_operation(open_cluster(file), chosen, dry_run=dry_run, yes=yes, as_json=as_json, via=via,
-                         ssh_config=ssh_config, verbose=verbose)
+    return run_operation(open_for_restarts(file, work_timeout), chosen, dry_run=dry_run, yes=yes,
+                         as_json=as_json, via=via, ssh_config=ssh_config, verbose=verbose)

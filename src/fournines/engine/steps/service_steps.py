@@ -19,13 +19,14 @@ from dataclasses import dataclass, replace
 from typing import Self
 
 from fournines.blueprint.files import NodeDirectory, NodeFile
-from fournines.blueprint.predicate import All, Either, Not, Predicate, Surely
+from fournines.blueprint.predicate import All, Either, Not, Predicate, Surely, unless_false
 from fournines.blueprint.requests import MakeDirectory, RemoveFile, Request, Run, Unit, WriteFile
 from fournines.blueprint.steps import (
     Gate,
     LiveChange,
     On,
     OnChange,
+    Pause,
     Service,
     Step,
     late_start_of,
@@ -128,11 +129,12 @@ def writes(items: Sequence[NodeDirectory | NodeFile]) -> tuple[Request, ...]:
 
 def service_steps(layer: str, service: Service, files: Mapping[str, Sequence[NodeFile]],
                   gates: Sequence[Predicate] = (),
-                  handover: Mapping[str, Step] | None = None) -> ServiceSteps:
+                  handover: Mapping[str, Step] | None = None,
+                  pause: Mapping[str, Pause] | None = None) -> ServiceSteps:
     """Make the steps. Raises ValueError if the service names a file that the layer does not write.
 
     ``files`` are the layer's files by node. ``gates`` are other layers' conditions for a member to be ready,
-    and ``handover`` is what they do before it is changed.
+    and ``handover`` and ``pause`` are what they do before it is changed.
     """
     owned = {node: _owned(layer, service, node, files.get(node, ())) for node in service.nodes}
     every = _StartFiles.of(service.unit, service.unit, owned)
@@ -169,7 +171,7 @@ def service_steps(layer: str, service: Service, files: Mapping[str, Sequence[Nod
     changes: list[Step] = []
     for each in desired:
         change = _change(layer, service, each, owned, ready, (changes or [start])[-1].name)
-        changes.append(replace(change, handover=handover or {}))
+        changes.append(replace(change, handover=handover or {}, pause=pause or {}))
     last = replace(start, name=late_start_of(layer, service.unit),
                    needs=(changes[-1].name, *service.before_last),
                    do=dict.fromkeys(service.starts_last, _start(service)))
@@ -244,7 +246,7 @@ def _change(layer: str, service: Service, desired: _StartFiles, owned: Mapping[s
     if service.effective is not None:
         until = replace(ready, holds=All((ready.holds, service.effective)))
         if not for_unit_files:   # an unknown running configuration is no reason to restart
-            current = All((current, Not(Surely(Not(service.effective)))))
+            current = All((current, unless_false(service.effective)))
     if service.live_change is not None:
         current = Either((current, _is_live(service.live_change, desired)))
     verb = "reload" if service.on_change is OnChange.RELOAD and not for_unit_files else "restart"

@@ -65,14 +65,17 @@ def companion_file(site: Site, unit: str, user: str, description: str, command: 
                    further: Mapping[str, Scalar] | None = None) -> NodeFile:
     """A unit for another daemon of an active/active service. It has no runtime directory, because systemd
     would remove that from under the service's other units when this one stops. ``further`` goes into its
-    section Service."""
+    section Service.
+
+    Only the main process gets SIGTERM, and passes it on. A worker that gets two drops its running jobs, and
+    the programs that it has started would be killed."""
     document = systemd.document({
         "Unit": {"Description": f"{description} (written by Fournines)", "After": "network-online.target",
                  "Wants": "network-online.target", "StartLimitIntervalSec": 0},
         "Service": {"User": user, "Group": user, "WorkingDirectory": "~",
                     "ExecStart": systemd.command(command), **site.release.unit_settings,
                     "Restart": "always", "RestartSec": site.timers.seconds("systemd.restart_delay"),
-                    "LimitNOFILE": 65535, **(further or {})},
+                    "LimitNOFILE": 65535, "KillMode": "mixed", **(further or {})},
         "Install": {"WantedBy": "multi-user.target"},
     })
     return NodeFile(path(unit), systemd.emit(document).encode())

@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.preconditions import precondition
-from fournines.blueprint.predicate import Evaluation, Fact, Not, OnEvery, Surely, Test, evaluate
+from fournines.blueprint.predicate import Evaluation, Fact, OnEvery, Test, evaluate, unless_false
 from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
 from fournines.blueprint.steps import Step
@@ -91,7 +91,7 @@ def checks(cluster: Cluster) -> Iterator[Step]:
     for name in (CA, "node"):
         valid = _unexpired(cluster, name)
         yield precondition(f"host: check that {valid}", (node.name for node in cluster.controllers),
-                           Not(Surely(Not(valid))), why="the members could not connect to each other",
+                           unless_false(valid), why="the members could not connect to each other",
                            refusal=valid.remedy)
 
 

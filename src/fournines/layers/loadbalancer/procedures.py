@@ -21,8 +21,8 @@ from fournines.blueprint.predicate import (
     OnEvery,
     OnOthers,
     Predicate,
-    Surely,
     evaluate,
+    unless_false,
 )
 from fournines.blueprint.requests import FileFacts, JsonValue, RemoveFile, Request, Run, WriteFile
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
@@ -124,7 +124,7 @@ def _try_keepalived(site: Site, node: Node, text: str) -> tuple[Request, ...]:
 def _stands_by(site: Site) -> Predicate:
     """A node that has not been reloaded yet has no instance for a new VIP, so only a known fault counts."""
     names = sorted(instance_vips(site), key=lambda name: name != site.cluster.service_vip.name)
-    further = (Not(Surely(Not(health.takes_part(site, (name,))))) for name in names[1:])
+    further = (unless_false(health.takes_part(site, (name,))) for name in names[1:])
     return UnlessDrained(All((health.takes_part(site, names[:1]), *further)))
 
 

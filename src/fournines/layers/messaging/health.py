@@ -25,6 +25,7 @@ from fournines.blueprint.predicate import (
     Surely,
     Test,
     evaluate,
+    unless_false,
 )
 from fournines.blueprint.requests import JsonValue, Run, TcpConnect
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
@@ -177,7 +178,7 @@ def complete(site: Site) -> Predicate:
 
 def complete_as_can_be(site: Site) -> Predicate:
     """No broker reports a missing replica, or a broker is not ready and so cannot take a replica."""
-    return Either((OnEvery(site.controllers, Not(Surely(Not(Complete())))),
+    return Either((OnEvery(site.controllers, unless_false(Complete())),
                    OnAny(site.controllers, Not(Surely(SERVES)))))
 
 

@@ -63,6 +63,11 @@ class Metrics(Collector):
             yield from self._roles(poll.status)
             yield from self._redundancy(poll.status)
             yield from self._storage(poll.status)
+            yield self._gauge(
+                "stuck_resource_seconds", "How long a tenant's stuck resource has been in its state. Only "
+                "the oldest of each kind are listed.", ("kind", "id", "project", "host", "status"),
+                (((resource.kind, resource.id, resource.project, resource.host, resource.status),
+                  resource.for_s) for resource in poll.status.stuck))
 
     def _invariants(self, checked: Sequence[Checked]) -> Iterator[Metric]:
         truths = [((item.invariant.name, item.invariant.severity.value), item.evaluation.truth)

@@ -9,7 +9,7 @@ from rich.console import Console
 from rich.table import Table
 from rich.text import Text
 
-from fournines.blueprint.contribution import StorageReport
+from fournines.blueprint.contribution import StorageReport, StuckResource
 from fournines.blueprint.node_names import IN_FULL, grouped, name_list
 from fournines.cluster.timers import ChainRow, Row
 from fournines.engine.status import Condition, Loss, MembersStatus, SingletonStatus, State, Status
@@ -20,7 +20,7 @@ from fournines.report.console import BAD, DOUBTFUL, GOOD, QUIET, STRONG, count, 
 
 _SEVERITY = {Severity.ERROR: BAD, Severity.WARNING: DOUBTFUL, Severity.INFO: QUIET}
 _STATE = {State.AVAILABLE: GOOD, State.DEGRADED: DOUBTFUL, State.OUTAGE: BAD, State.UNKNOWN: BAD}
-_MOST_REASONS = 3
+_MOST_REASONS, _MOST_STUCK = 3, 10
 
 
 def _table(*columns: str) -> Table:
@@ -86,6 +86,8 @@ def show_status(console: Console, status: Status) -> None:
     console.print()
     for storage in status.storage:
         _show_storage(console, storage)
+    if status.stuck:
+        _show_stuck(console, status.stuck)
     if status.self_tests:
         table = _table("standby mechanism", "last successful test", "reported by")
         for self_test in status.self_tests:
@@ -93,6 +95,16 @@ def show_status(console: Console, status: Status) -> None:
         console.print(table)
         console.print()
     _show_losses(console, status.losses)
+
+
+def _show_stuck(console: Console, stuck: Sequence[StuckResource]) -> None:
+    console.print(line((f"{count(len(stuck), 'resource')} stuck", DOUBTFUL),
+                       "; see fournines repair --dry-run"))
+    for resource in stuck[:_MOST_STUCK]:
+        console.print(line(f"  {resource}"))
+    if len(stuck) > _MOST_STUCK:
+        console.print(line((f"  and {len(stuck) - _MOST_STUCK} more", QUIET)))
+    console.print()
 
 
 def _show_storage(console: Console, storage: StorageReport) -> None:

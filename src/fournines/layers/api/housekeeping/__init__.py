@@ -5,16 +5,19 @@ from __future__ import annotations
 from dataclasses import replace
 
 from fournines.blueprint.contribution import Contribution
-from fournines.layers.api.housekeeping import api_records, name_servers, purge, unused_units
+from fournines.layers.api.housekeeping import api_records, name_servers, purge, tenant_work, unused_units
+from fournines.layers.api.tenant_work import guard, pauses
 from fournines.layers.layer import Site
 
 
 def added(site: Site, part: Contribution) -> Contribution:
     """The layer's contribution with that of each module here."""
-    for more in (each.contribute(site) for each in (purge, unused_units, name_servers, api_records)):
+    for module in (purge, unused_units, name_servers, api_records, tenant_work, guard, pauses):
+        more = module.contribute(site)
         part = replace(
             part, files={node: (*files, *more.files.get(node, ())) for node, files in part.files.items()},
             services=(*part.services, *more.services), steps=(*part.steps, *more.steps),
             probes=(*part.probes, *more.probes), invariants=(*part.invariants, *more.invariants),
-            checks=(*part.checks, *more.checks))
+            checks=(*part.checks, *more.checks), pauses={**part.pauses, **more.pauses},
+            stuck=(*part.stuck, *more.stuck))
     return part

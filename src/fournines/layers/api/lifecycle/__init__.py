@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from fournines.layers.api import procedures
 from fournines.layers.api.lifecycle import availability, departure, instances, rolling_upgrade
+from fournines.layers.api.tenant_work import pauses
 from fournines.layers.lifecycle import (
     Drain,
     Forget,
@@ -17,9 +18,10 @@ from fournines.layers.lifecycle import (
 )
 
 LIFECYCLE = Lifecycle(
-    drain={Drain.INSTANCES: instances.drain},
-    resume={Resume.INSTANCES: instances.resume},
-    depart={Prepare.INSTANCES: departure.prepare, Forget.RECORDS: departure.forget},
+    drain={Drain.REQUESTS: pauses.drain, Drain.INSTANCES: instances.drain},
+    resume={Resume.CLIENTS: pauses.resume, Resume.INSTANCES: instances.resume},
+    depart={Prepare.INSTANCES: departure.prepare, Prepare.DATA: departure.finish_jobs,
+            Forget.RECORDS: departure.forget},
     stop=Stop(),
     # Keystone's bootstrap sets Fournines's current password, and adds a newer release's roles.
     restore=Restore(held_back=procedures.before_start, repeated=(procedures.BOOTSTRAP,)),

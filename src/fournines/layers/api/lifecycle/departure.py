@@ -8,7 +8,7 @@ from functools import partial
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.node_names import name_list
 from fournines.blueprint.operation import Work
-from fournines.blueprint.predicate import All, Fact, OnAny
+from fournines.blueprint.predicate import All, Answers, Fact, OnAny
 from fournines.blueprint.requests import JsonValue
 from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import On, Step
@@ -16,6 +16,9 @@ from fournines.cluster.topology import COMPUTE
 from fournines.layers.api import cloud, health, host_records
 from fournines.layers.api.services import chosen, keystone
 from fournines.layers.api.services.service import ApiService, Registry
+from fournines.layers.api.services.work.cinder import VOLUME_UNIT
+from fournines.layers.api.services.work.description import sql_list
+from fournines.layers.api.tenant_work import facts, guard, pauses
 from fournines.layers.departure import Departure
 from fournines.layers.layer import Site
 
@@ -23,6 +26,13 @@ _ENABLED = Registry("api.enabled computes", "/v2.1/os-services?binary=nova-compu
                     ("host", "status"))
 _MOVE = ("put the node back into the cluster file and run fournines node drain, or if it is dead, run "
          "openstack server evacuate for each; or delete them")
+# A volume refers to the cinder-volume that created it, whose deleted record Cinder's purge could not remove.
+_ADOPT_VOLUMES = (
+    "UPDATE cinder.volumes v JOIN cinder.services former ON former.uuid = v.service_uuid"
+    " JOIN cinder.services peer ON peer.cluster_name = former.cluster_name"
+    " AND peer.`binary` = former.`binary`"
+    " SET v.service_uuid = peer.uuid WHERE SUBSTRING_INDEX(former.host, '@', 1) = '{host}'"
+    " AND peer.deleted = 0 AND SUBSTRING_INDEX(peer.host, '@', 1) IN {staying}")
 
 
 def parse_hosts(names: tuple[str, ...], reply: JsonValue) -> tuple[str, ...]:
@@ -59,8 +69,38 @@ def prepare(site: Site, departure: Departure) -> Work:
                 (Invariant(f"no instance is on {name_list(computes)}", empty, _MOVE),))
 
 
+def finish_jobs(site: Site, departure: Departure) -> Work:
+    """The removed controllers that still run finish their jobs."""
+    controllers, work = departure.split(departure.before.controllers), Work()
+    for name in controllers.names:
+        if name in departure.running:
+            work = work.then(pauses.drain(site, name, controllers.staying))
+    return work
+
+
 def forget(site: Site, departure: Departure) -> Work:
-    """It must run after the nodes' daemons have stopped, or they would register again."""
+    """It must run after the nodes' daemons have stopped, or they would register again. Their work is settled
+    first, because Cinder finds it through their records."""
+    return _settle(site, departure).then(_delete_records(site, departure))
+
+
+def _settle(site: Site, departure: Departure) -> Work:
+    controllers, work = departure.split(departure.before.controllers), Work()
+    if not guard.is_installed(site.cluster):
+        return work
+    for name in controllers.names:
+        requests = [guard.settle_request(name)]
+        if not departure.returns and guard.runs_unit(site.cluster, VOLUME_UNIT):
+            adopt = _ADOPT_VOLUMES.format(host=name, staying=sql_list(controllers.staying))
+            requests.append(facts.sql(adopt))
+        work = work.then(Work((Step(
+            f"api: settle the work of {name}", On.FIRST, dict.fromkeys(controllers.staying, tuple(requests)),
+            "what its daemons were working on would stay in a transitional state",
+            only_if=Answers(facts.PROBE), refusal="the database does not answer; see fournines status"),)))
+    return work
+
+
+def _delete_records(site: Site, departure: Departure) -> Work:
     if departure.returns or not any(cloud.registries(site)):
         return Work()
     controllers = departure.split(departure.before.controllers)

@@ -10,14 +10,12 @@ from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.operation import Work, wait_for
 from fournines.blueprint.preconditions import precondition
 from fournines.blueprint.predicate import Answers, Either, Fact, FirstKnown, Predicate, Test
-from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
+from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.steps import Gate, Meter, On, Step
 from fournines.cluster.topology import COMPUTE
-from fournines.layers.api import records
-from fournines.layers.api.services import keystone, nova
+from fournines.layers.api import nova_host
 from fournines.layers.layer import Site
-from fournines.layers.shipped_library import script
 
 HOST = "api.compute"
 _TASKS_S, _MIGRATED_S = 1800.0, 4 * 3600.0   # for each instance. Nova itself aborts a migration that hangs
@@ -49,13 +47,7 @@ def parse_host(reply: JsonValue) -> NovaHost:
 
 
 def _requests(site: Site, command: str, node: str) -> Mapping[str, Run]:
-    source = script("api", "nova_host.py").content.decode()
-    login = records.privileged_login(site)
-    given = {each.name: {"login": {**login, "url": f"{keystone.SERVICE.member_url(site, each)}/v3"},
-                         "url": f"{nova.SERVICE.member_url(site, each)}/v2.1"}
-             for each in site.cluster.controllers}
-    return {name: Run((*NODE_PYTHON, "-", command, node), stdin=source, env={"NOVA_HOST": json.dumps(each)},
-                      timeout_s=60.0 if command == "facts" else 600.0) for name, each in given.items()}
+    return {name: nova_host.sent(site, name, command, node) for name in site.controllers}
 
 
 def _step(site: Site, node: str, command: str, name: str, why: str, *, unless: Predicate,

@@ -5,9 +5,12 @@
     disable NODE   stop scheduling instances to it
     migrate NODE   start a live migration of every running instance; Nova runs them in turn
     enable NODE    undo disable
+    hold NODE      disable it for a restart, unless it is the last one of its zone
+    release NODE   undo hold; for an empty NODE, on all computes
 
 The variable NOVA_HOST has the login and Nova's URL as JSON. A service that an operator disabled stays so.
-A drain sends this file to a controller's Python on standard input. Every command may be repeated.
+Installed as /usr/lib/fournines/nova_host.py; a drain sends it on standard input.
+Every command may be repeated.
 """
 
 from __future__ import annotations
@@ -15,6 +18,8 @@ from __future__ import annotations
 import json
 import os
 import sys
+import time
+from contextlib import suppress
 from pathlib import Path
 from urllib.parse import quote
 
@@ -22,7 +27,8 @@ sys.path.append("/usr/lib/fournines/python")   # see shipped_library.py
 from fournines.layers.node.openstack_rest import Json, Refusal, ask, cached_login
 
 TOKEN_CACHE = Path("/run/fournines/admin.token")
-REASON = "drained by fournines"
+REASON, HELD = "drained by fournines", "disabled by fournines for a restart"
+ARRIVE_S = 5.0   # until an instance that has just been scheduled shows its host, or an event takes effect
 RUNNING, PAUSED = 1, 3   # nova.compute.power_state
 
 
@@ -53,16 +59,33 @@ class Host:
         """The fields of ``instances.NovaHost``."""
         servers = self._servers()
         busy = [each["id"] for each in servers if each["OS-EXT-STS:task_state"]]
-        return {"enabled": self._service["status"] == "enabled",
+        return {"enabled": self._takes_instances(),
                 "drained": self._service["disabled_reason"] == REASON,
                 "targets": sum((each["status"], each["state"]) == ("enabled", "up") for each in self._others),
                 "busy": busy,
                 "instances": [each["id"] for each in servers if each["id"] in busy or _runs(each)]}
 
+    def _takes_instances(self) -> bool:
+        """Whether it does, or will after its restart."""
+        return bool(self._service["status"] == "enabled" or self._service["disabled_reason"] == HELD)
+
     def disable(self) -> None:
         """Keep the reason of a service that is disabled already."""
-        if self._service["status"] == "enabled":
+        if self._takes_instances():
             self._update({"status": "disabled", "disabled_reason": REASON})
+
+    def hold(self) -> None:
+        """Builds for the last compute of a zone would fail, whereas they only wait for its restart."""
+        zones = {other["zone"] for other in self._others
+                 if other["status"] == "enabled" and other["state"] == "up"}
+        if self._service["zone"] in zones and self._service["status"] == "enabled":
+            self._update({"status": "disabled", "disabled_reason": HELD})
+            time.sleep(ARRIVE_S)
+
+    def release(self) -> None:
+        """Only if ``hold`` disabled it."""
+        if self._service["disabled_reason"] == HELD:
+            self._update({"status": "enabled"})
 
     def enable(self) -> None:
         """Only if a drain disabled it."""
@@ -75,29 +98,48 @@ class Host:
     def migrate(self) -> None:
         """One instance that Nova refuses does not keep the others here."""
         refusals = []
-        for server in self._servers():
-            if _runs(server) and not server["OS-EXT-STS:task_state"]:
-                try:
-                    self._ask("POST", f"/servers/{server['id']}/action",
-                              {"os-migrateLive": {"host": None, "block_migration": "auto"}})
-                except Refusal as refusal:
-                    refusals.append(refusal)
+        ids = [server["id"] for server in self._servers()
+               if _runs(server) and not server["OS-EXT-STS:task_state"]]
+        if ids:
+            self._refresh_ports(ids)
+        for server in ids:
+            try:
+                self._ask("POST", f"/servers/{server}/action",
+                          {"os-migrateLive": {"host": None, "block_migration": "auto"}})
+            except Refusal as refusal:
+                refusals.append(refusal)
         if refusals:
             raise refusals[0]
+
+    def _refresh_ports(self, servers: list[str]) -> None:
+        """Attaching a port drops the MTU of the others from Nova's cache, and libvirt then refuses the
+        migration (Nova's bug 2080531). This event fills the cache again. A site's policy may forbid it."""
+        events = [{"name": "network-changed", "server_uuid": server} for server in servers]
+        with suppress(Refusal):
+            self._ask("POST", "/os-server-external-events", {"events": events})
+            time.sleep(ARRIVE_S)
 
 
 def _runs(server: Json) -> bool:
     return server["OS-EXT-STS:power_state"] in (RUNNING, PAUSED)
 
 
+def _held(url: str, token: str) -> list[str]:
+    services = ask("GET", f"{url}/os-services?binary=nova-compute", None, {"X-Auth-Token": token})[0]
+    return [service["host"].partition(".")[0] for service in services["services"]
+            if service["disabled_reason"] == HELD]
+
+
 def main(command: str, node: str) -> None:
     """Run one command. A failure is one line on standard error."""
     given = json.loads(os.environ["NOVA_HOST"])
     try:
-        host = Host(given["url"], cached_login(given["login"], TOKEN_CACHE)[0], node)
-        commands = {"facts": host.facts, "disable": host.disable, "migrate": host.migrate,
-                    "enable": host.enable}
-        print(json.dumps(commands[command](), separators=(",", ":")))
+        token = cached_login(given["login"], TOKEN_CACHE)[0]
+        for name in [node] if node else _held(given["url"], token):
+            host = Host(given["url"], token, name)
+            commands = {"facts": host.facts, "disable": host.disable, "migrate": host.migrate,
+                        "enable": host.enable, "hold": host.hold, "release": host.release}
+            print(json.dumps(commands[command](), separators=(",", ":")))
     except (Refusal, OSError) as error:
         sys.exit(str(error))
 

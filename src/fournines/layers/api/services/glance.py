@@ -15,6 +15,7 @@ from fournines.layers import oslo
 from fournines.layers.api import settings, units
 from fournines.layers.api.services import work
 from fournines.layers.api.services.service import ApiService, Database, Endpoint
+from fournines.layers.api.services.work import others
 from fournines.layers.layer import Site
 from fournines.layers.oslo import Section
 from fournines.layers.shipped_library import script
@@ -98,4 +99,4 @@ SERVICE = ApiService(
     files=files, store=_store, listing="/v2/images?limit=1",
     directories=tuple(NodeDirectory(directory, 0o750, "glance", "glance") for directory in (STAGING, TASKS)),
     identity_secret=IDENTITY_SECRET, can_return=True,
-    resources=(work.IMAGE,), jobs=("image",))
+    resources=(work.IMAGE,), jobs=("image",), work=others.GLANCE)

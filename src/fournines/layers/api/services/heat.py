@@ -5,25 +5,22 @@ Sources: Heat's installation and administrator guides (2025.1); Debian's heat 24
 
 from __future__ import annotations
 
-import json
-
 from fournines.artifacts import ini
 from fournines.blueprint.contribution import SecretKind, SecretNeed
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.requests import Run
 from fournines.cluster.topology import Node
-from fournines.layers import backends, oslo, tls
+from fournines.layers import oslo
 from fournines.layers.api import settings, units, uwsgi
 from fournines.layers.api.services import work
 from fournines.layers.api.services.service import ApiService, Database, Domain, Endpoint, Frontend, Registry
+from fournines.layers.api.services.work import others
 from fournines.layers.layer import Site
 from fournines.layers.shipped_library import script
 
 UNIT, CFN_UNIT, ENGINE_UNIT = "heat-api.service", "heat-api-cfn.service", "heat-engine.service"
-WATCHDOG_UNIT = "fournines-stack-guard.service"
 CONFIG = "/etc/heat/heat.conf"
 UWSGI, CFN_UWSGI = "/etc/heat/fournines-uwsgi.ini", "/etc/heat/fournines-cfn-uwsgi.ini"
-WATCHDOG, WATCHDOG_SETTINGS = "/usr/lib/fournines/stack_guard.py", "/etc/heat/fournines-stack-guard.json"
 CFN_PASTE, CFN_FILTERS = "/etc/heat/fournines-cfn-paste.ini", "/usr/lib/fournines/heat"
 PORT, CFN_PORT = 8004, 8000
 IDENTITY_SECRET = oslo.identity_secret("heat")
@@ -37,12 +34,11 @@ CFN_WSGI = uwsgi.Application("heat", "heat-api-cfn", "", CFN_PORT, threads=16,
                                       "env": f"OS_PASTE_DEPLOY__API_PASTE_CONFIG={CFN_PASTE}"})
 _HEARTBEAT_S = 15
 _STACKS = "/v1/{project}/stacks?limit=1"
-# Only the parent gets SIGTERM. Its workers then finish the resources that they are working on.
-_ENGINE_STOP: oslo.Section = {"KillMode": "mixed", "TimeoutStopSec": 120}
+_ENGINE_STOP: oslo.Section = {"TimeoutStopSec": 120}   # its workers finish the resources that they have
 
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
-    """Its configuration, uWSGI settings and units, and the daemon that fails the stacks of dead engines."""
+    """Its configuration, uWSGI settings and units."""
     layout = site.distribution.layout
     return (
         NodeFile(CONFIG, ini.emit(_config(site, node)).encode(), 0o640, "root", "heat", secret=True),
@@ -50,16 +46,12 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
         NodeFile(CFN_UWSGI, uwsgi.emit(site, node, CFN_WSGI)),
         NodeFile(CFN_PASTE, ini.emit(_cfn_pipeline(site)).encode()),
         script("api", f"{CFN_FILTERS}/heat_ec2token.py", 0o644),
-        NodeFile(WATCHDOG_SETTINGS, _watchdog_settings(site), 0o640, "root", "heat", secret=True),
-        script("api", WATCHDOG),
         units.unit_file(site, UNIT, "heat", "OpenStack Orchestration API", uwsgi.command(UWSGI, layout),
                         port=PORT),
         units.companion_file(site, CFN_UNIT, "heat", "OpenStack Orchestration CloudFormation API",
                              uwsgi.command(CFN_UWSGI, layout)),
         units.companion_file(site, ENGINE_UNIT, "heat", "OpenStack Orchestration engine",
                              (site.release.program("heat-engine"), f"--config-file={CONFIG}"), _ENGINE_STOP),
-        units.companion_file(site, WATCHDOG_UNIT, "heat", "Fails the stacks of dead Heat engines",
-                             (WATCHDOG, WATCHDOG_SETTINGS)),
     )
 
 
@@ -110,20 +102,10 @@ def _cfn_pipeline(site: Site) -> ini.Document:
     })
 
 
-def _watchdog_settings(site: Site) -> bytes:
-    """The arguments of ``pymysql.connect``."""
-    account = SERVICE.sql_account
-    login = site.login(account.user, account.secret)
-    connection = {"host": str(settings.database_address(site)), "port": settings.SQL_PORT,
-                  "database": account.database, "user": login.user, "password": login.password,
-                  "ssl": {"ca": tls.CA} if backends.uses_tls(site.cluster) else None}
-    return (json.dumps(connection, indent=1) + "\n").encode()
-
-
 SERVICE = ApiService(
     name="heat", on_demand=True,
     unit=UNIT, agent="", port=PORT, config=CONFIG, files=files, wsgi=API_WSGI, needs_layers=("messaging",),
-    companions=(ENGINE_UNIT, CFN_UNIT, WATCHDOG_UNIT),
+    companions=(ENGINE_UNIT, CFN_UNIT),
     endpoint=Endpoint("orchestration", "OpenStack Orchestration", "/v1/%(project_id)s"),
     frontends=(Frontend("heat-cfn", CFN_UNIT, CFN_PORT, "/healthcheck", public=True, wsgi=CFN_WSGI,
                         endpoint=CFN_ENDPOINT),),
@@ -133,4 +115,4 @@ SERVICE = ApiService(
     secrets=(SecretNeed(KEY_SECRET, SecretKind.PASSWORD),), synthetic_path=_STACKS, listing=_STACKS,
     registries=(Registry("api.heat_services", "/v1/{project}/services", "services",
                          ("binary", "host", "status"), programs=("heat-engine",)),),
-    resources=(work.STACK,), jobs=("stack",))
+    resources=(work.STACK,), jobs=("stack",), work=others.HEAT)

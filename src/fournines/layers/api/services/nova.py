@@ -25,6 +25,7 @@ from fournines.layers.api.services.service import (
     Frontend,
     Registry,
 )
+from fournines.layers.api.services.work import nova as nova_work
 from fournines.layers.layer import Site
 
 UNIT, METADATA_UNIT = "nova-api.service", "nova-api-metadata.service"
@@ -168,4 +169,4 @@ SERVICE = ApiService(
         Registry(service_registry.HYPERVISORS, "/v2.1/os-hypervisors", "hypervisors",
                  ("", "hypervisor_hostname", "state"), headers=_MICROVERSION)),
     pins_rpc=(UNIT, CONDUCTOR_UNIT, SCHEDULER_UNIT),
-    resources=(work.SERVER,), jobs=("server",))
+    resources=(work.SERVER,), jobs=("server",), work=nova_work.WORK)

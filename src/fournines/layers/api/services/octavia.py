@@ -14,6 +14,7 @@ from fournines.layers import backends, oslo
 from fournines.layers.api import drain, settings, units, uwsgi
 from fournines.layers.api.services import neutron, work
 from fournines.layers.api.services.service import ApiService, Database, Endpoint
+from fournines.layers.api.services.work import others
 from fournines.layers.layer import Site
 
 UNIT, AGENT_UNIT = "octavia-api.service", "octavia-driver-agent.service"
@@ -42,8 +43,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
         _drop_in(AGENT_UNIT, {"Service": {
             "RuntimeDirectory": "octavia",
             # A rolling restart must not go on to the next controller while this agent is still loading.
-            "ExecStartPost": systemd.command(("/bin/sh", "-c", _AWAIT_SOCKET)), "TimeoutStartSec": 300,
-            "KillMode": "mixed"}}),   # it never exits if its children get SIGTERM too
+            "ExecStartPost": systemd.command(("/bin/sh", "-c", _AWAIT_SOCKET)), "TimeoutStartSec": 300}}),
     )
 
 
@@ -86,4 +86,4 @@ SERVICE = ApiService(
     endpoint=Endpoint("load-balancer", "OpenStack Load Balancing"), identity_secret=IDENTITY_SECRET,
     administrator=True, client_certificate=True, check_path="/", synthetic_path=_LOAD_BALANCERS,
     listing=_LOAD_BALANCERS,
-    resources=(work.LOAD_BALANCER,), jobs=("load-balancer",))
+    resources=(work.LOAD_BALANCER,), jobs=("load-balancer",), work=others.OCTAVIA)

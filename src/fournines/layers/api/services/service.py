@@ -23,6 +23,7 @@ from fournines.distros import PLATFORMS
 from fournines.layers import tls
 from fournines.layers.api import settings
 from fournines.layers.api.services.work import ResourceKind
+from fournines.layers.api.services.work.description import DaemonWork
 from fournines.layers.api.uwsgi import Application
 from fournines.layers.layer import Site
 from fournines.layers.oslo import Section
@@ -236,6 +237,8 @@ class ApiService:
     """Tenants' resources that its daemons work on after a request has been answered."""
     jobs: tuple[str, ...] = ()
     """The names of the tenant's jobs with which drills exercise it."""
+    work: DaemonWork = field(default_factory=DaemonWork)
+    """Where its database records that work, and how a dead controller's share is settled."""
 
     def __post_init__(self) -> None:
         if self.migrate and not self.databases:

@@ -20,6 +20,7 @@ from fournines.layers.api import settings, units, uwsgi
 from fournines.layers.api.services import work
 from fournines.layers.api.services.dns import bind
 from fournines.layers.api.services.service import ApiRecords, ApiService, Database, Endpoint
+from fournines.layers.api.services.work import others
 from fournines.layers.layer import Site
 
 UNIT, CENTRAL_UNIT = "designate-api.service", "designate-central.service"
@@ -118,4 +119,4 @@ SERVICE = ApiService(
     endpoint=Endpoint("dns", "OpenStack DNS"), identity_secret=oslo.identity_secret("designate"),
     synthetic_path=_ZONES, listing=_ZONES, records=_records, ports=bind.ports, probes=bind.probes,
     invariants=bind.invariants,
-    resources=(work.ZONE,), jobs=("dns-record",))
+    resources=(work.ZONE,), jobs=("dns-record",), work=others.DESIGNATE)

@@ -19,12 +19,16 @@ from fournines.layers.api import settings, units, uwsgi
 from fournines.layers.api.services import cinder, work
 from fournines.layers.api.services.service import ApiService, Registry
 from fournines.layers.api.services.variants import cinder_backends
+from fournines.layers.api.services.work import cinder as cinder_work
 from fournines.layers.layer import Site
 from fournines.layers.shipped_library import script
 
-SCHEDULER_UNIT, VOLUME_UNIT = "cinder-scheduler.service", "cinder-volume.service"
-SINGLE_UNIT, BACKUP_UNIT = "cinder-volume-single.service", "cinder-backup.service"
+SCHEDULER_UNIT, VOLUME_UNIT = "cinder-scheduler.service", cinder_work.VOLUME_UNIT
+SINGLE_UNIT, BACKUP_UNIT = "cinder-volume-single.service", cinder_work.BACKUP_UNIT
 WHILE_LOCKED = "/usr/lib/fournines/while_locked"
+# A stopping daemon takes no new request, and has this long for those that it has.
+_GRACE_S = 300
+_STOP = {"TimeoutStopSec": _GRACE_S + 30}
 _REGISTRY = Registry("api.cinder_services", "/v3/{project}/os-services", "services",
                      ("binary", "host", "state"), programs=("cinder-scheduler", "cinder-volume"))
 
@@ -39,7 +43,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
         units.unit_file(site, cinder.UNIT, "cinder", "OpenStack Block Storage API",
                         uwsgi.command(cinder.UWSGI, site.distribution.layout), port=cinder.PORT),
         *(units.companion_file(site, unit, "cinder", f"OpenStack Block Storage {title}",
-                               (site.release.program(unit.removesuffix(".service")), config))
+                               (site.release.program(unit.removesuffix(".service")), config), _STOP)
           for unit, title in titles.items() if unit in companions),
         *(_single_unit(site, config) if SINGLE_UNIT in companions else ()),
     )
@@ -53,7 +57,7 @@ def _single_unit(site: Site, config: str) -> tuple[NodeFile, ...]:
     names = ",".join(_not_clustered(site.cluster))
     return (script("api", WHILE_LOCKED),
             units.companion_file(site, SINGLE_UNIT, "cinder", "OpenStack Block Storage, on one controller",
-                                 command, {"KillMode": "mixed", "Environment":
+                                 command, {**_STOP, "Environment":
                                            f"OS_DEFAULT__ENABLED_BACKENDS={names} OS_DEFAULT__CLUSTER="}))
 
 
@@ -67,6 +71,7 @@ def _config(site: Site, node: Node) -> ini.Document:
             "host": node.name,
             "my_ip": node.management,
             "cluster": cluster.name,
+            "graceful_shutdown_timeout": _GRACE_S,
             **cinder_backends.defaults(cluster),
             "glance_catalog_info": "image:glance:internalURL",
         },
@@ -133,4 +138,4 @@ SERVICE = replace(
     registries=(_REGISTRY,), adapt=_with_backends, invariants=lambda site: tuple(_invariants(site)),
     is_selected=lambda cluster: bool(settings.spec_of(cluster).volume_backends),
     records=lambda site: cinder_backends.volume_types(site, cinder.UNIT),
-    resources=(work.VOLUME, work.SNAPSHOT, work.BACKUP), jobs=("volume", "backup"))
+    resources=(work.VOLUME, work.SNAPSHOT, work.BACKUP), jobs=("volume", "backup"), work=cinder_work.WORK)

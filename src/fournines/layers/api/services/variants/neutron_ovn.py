@@ -16,21 +16,27 @@ from fournines.layers.api import settings, units, uwsgi
 from fournines.layers.api.services import neutron
 from fournines.layers.api.services.dns import designate
 from fournines.layers.api.services.service import Registry
+from fournines.layers.api.services.work import others
 from fournines.layers.layer import Site
+from fournines.layers.shipped_library import script
 
 PERIODIC_UNIT, MAINTENANCE_UNIT = "neutron-periodic-workers.service", "neutron-ovn-maintenance-worker.service"
 _GENEVE_HEADER_BYTES = 38
 # Workers register in OVN's hash ring under the server's start time, which is uWSGI's variable %t.
 _START_TIME = b"start-time = %t\n"
+_EXIT_HOOK = "/usr/lib/fournines/uwsgi_exit.py"
 
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     """Its configuration, uWSGI settings and units."""
+    skips_teardown = "skip-atexit-teardown" in site.release.wsgi[neutron.NEUTRON_WSGI.name]
+    application = replace(neutron.NEUTRON_WSGI, options={"import": _EXIT_HOOK} if skips_teardown else {})
     return (
+        *((script("api", _EXIT_HOOK, 0o644),) if skips_teardown else ()),
         NodeFile(neutron.CONFIG, ini.emit(_config(site, node)).encode(), 0o640, "root", "neutron",
                  secret=True),
         NodeFile(neutron.ML2, ini.emit(_ml2(site)).encode(), 0o640, "root", "neutron"),
-        NodeFile(neutron.UWSGI, uwsgi.emit(site, node, neutron.NEUTRON_WSGI) + _START_TIME),
+        NodeFile(neutron.UWSGI, uwsgi.emit(site, node, application) + _START_TIME),
         units.unit_file(site, neutron.UNIT, "neutron", "OpenStack Networking API",
                         uwsgi.command(neutron.UWSGI, site.distribution.layout), port=neutron.PORT),
         units.companion_file(site, PERIODIC_UNIT, "neutron", "OpenStack Networking periodic workers",
@@ -109,6 +115,6 @@ def _ml2(site: Site) -> ini.Document:
 
 SERVICE = replace(
     neutron.SERVICE.on_layer("ovn"), needs_layers=("ovn",), agent="", files=files, administrator=True,
-    companions=(PERIODIC_UNIT, MAINTENANCE_UNIT), client_certificate=True,
+    companions=(PERIODIC_UNIT, MAINTENANCE_UNIT), client_certificate=True, work=others.NEUTRON_OVN,
     registries=(Registry(service_registry.NETWORK_AGENTS, "/v2.0/agents", "agents",
                          ("binary", "host", "alive")),))

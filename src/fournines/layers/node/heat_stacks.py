@@ -1,36 +1,28 @@
-#!/usr/bin/python3
-"""Mark the stacks of dead Heat engines as failed.
+"""Mark the stacks of dead Heat engines as failed, for the work guard.
 
-    stack_guard.py SETTINGS
+A stack whose engine has died stays IN_PROGRESS even after its timeout. This finds such stacks, and runs
+upstream's ``heat-manage reset_stack_status`` on them. It only reads the database.
 
-An engine acknowledges a task before it works on it. If it dies, no other engine takes the task over, and the
-stack stays IN_PROGRESS even after its timeout. This daemon finds such stacks, and runs upstream's
-``heat-manage reset_stack_status`` on them. It only reads the database.
-
-An engine is dead once it has missed ``MISSED`` heartbeats that another engine did record. No clock is
-involved, and an outage of the database, which silences all engines, fails no stack.
-
-Installed as /usr/lib/fournines/stack_guard.py. SETTINGS has the arguments of ``pymysql.connect`` as JSON.
+An engine is dead once it has missed ``MISSED`` heartbeats that another engine did record. Each start gives an
+engine a new ID, so this holds whether or not its controller lives.
 """
 
 from __future__ import annotations
 
-import json
 import os
 import subprocess
-import sys
-import time
-from collections import Counter
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
-from pathlib import Path
 from typing import Any
 
 import pymysql
 
+from fournines.layers.node.heartbeats import Heartbeats
+
 MISSED = 6
-POLL_S, SQL_TIMEOUT_S = 5.0, 10
-RESET = ("timeout", "300", "heat-manage", "reset_stack_status")
+SQL_TIMEOUT_S = 10
+RESET = ("timeout", "300", "setpriv", "--reuid=heat", "--regid=heat", "--init-groups", "heat-manage",
+         "reset_stack_status")
 PROMPT = "Continue ?"
 
 
@@ -46,27 +38,16 @@ class State:
     """A stack and an engine for each resource that is being worked on."""
 
 
-class Engines:
-    """Follows the heartbeats from one reading to the next."""
-
-    def __init__(self) -> None:
-        self._last: dict[str, object] = {}
-        self._silent_s: dict[str, Counter[str]] = {}
-        """For each engine, the time since its last heartbeat, as the heartbeats of each other engine tell."""
+class Engines(Heartbeats):
+    """Heat's engines."""
 
     def dead(self, state: State) -> set[str]:
         """Take in a reading, and return the dead engines. Heat may already have deleted their records."""
-        beats = {engine: beat for engine, (beat, _) in state.heartbeats.items()}
-        beating = {engine: interval_s for engine, (beat, interval_s) in state.heartbeats.items()
-                   if self._last.get(engine, beat) != beat}
-        self._last = beats
-        self._silent_s = {engine: self._silent_s[engine] + Counter(beating)
-                          if engine in self._silent_s and engine not in beating else Counter()
-                          for engine in {*beats, *(engine for _, engine in state.locks)}}
+        self.observe(state.heartbeats, (engine for _, engine in state.locks))
         intervals_s = {engine: interval_s for engine, (_, interval_s) in state.heartbeats.items()}
         longest_s = max(intervals_s.values(), default=0)
-        return {engine for engine, told in self._silent_s.items()
-                if any(seconds >= MISSED * intervals_s.get(engine, longest_s) for seconds in told.values())}
+        return {engine for engine, silent_s in self.silent_s().items()
+                if silent_s and silent_s >= MISSED * intervals_s.get(engine, longest_s)}
 
 
 def abandoned(state: State, dead: Collection[str]) -> set[str]:
@@ -108,26 +89,12 @@ def reset(stack: str, is_still_abandoned: Callable[[], bool]) -> str:
     return "marked as failed" if agreed else "it has changed meanwhile, so it is left alone"
 
 
-def main(settings: str) -> None:
-    """Watch until stopped. A lasting database error is logged once."""
-    arguments, engines, logged = json.loads(Path(settings).read_text(encoding="utf-8")), Engines(), ""
-
+def fail_abandoned(arguments: Mapping[str, Any], engines: Engines) -> None:
+    """One poll. ``arguments`` are those of ``pymysql.connect``. Raises MySQLError."""
     def find() -> set[str]:
         state = read(arguments)
         return abandoned(state, engines.dead(state))
 
-    while True:
-        try:
-            for stack in sorted(find()):
-                outcome = reset(stack, lambda: stack in find())  # noqa: B023 - called within this iteration
-                print(f"the engine of stack {stack} is dead: {outcome}", flush=True)
-            logged = ""
-        except pymysql.MySQLError as error:
-            if logged != str(error):
-                logged = str(error)
-                print(f"cannot read Heat's database: {error}", flush=True)
-        time.sleep(POLL_S)
-
-
-if __name__ == "__main__":
-    main(sys.argv[1])
+    for stack in sorted(find()):
+        outcome = reset(stack, lambda: stack in find())  # noqa: B023 - called within this iteration
+        print(f"the engine of stack {stack} is dead: {outcome}", flush=True)

@@ -1,0 +1,224 @@
+#!/usr/bin/python3
+"""Keep new work away from dead controllers, and settle the work that they left.
+
+    work_guard.py SETTINGS         watch until stopped
+    work_guard.py SETTINGS HOST    settle the work of a controller that is being removed or replaced
+
+A daemon acknowledges a message before it works on it. If it dies, no other daemon takes the work over, and
+the resource keeps a state in which its owner can neither use nor delete it.
+
+A controller is dead once all its daemons have missed heartbeats that other daemons did record, and it does
+not answer a connection. A daemon that only stops on a live controller cleans up when it starts again. The
+guard uses this node's database member, so it does nothing without quorum. Every survivor runs it, and each
+change is conditional, so it does not matter who is first.
+
+Installed as /usr/lib/fournines/work_guard.py. The services' descriptions give the queries and rules.
+"""
+
+from __future__ import annotations
+
+import json
+import socket
+import subprocess
+import sys
+import time
+from collections.abc import Sequence
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from pathlib import Path
+from typing import Any
+
+import pymysql
+
+sys.path.append("/usr/lib/fournines/python")   # see shipped_library.py
+from fournines.layers.node import heat_stacks
+from fournines.layers.node.heartbeats import Heartbeats
+from fournines.layers.node.rbd_watchers import is_unused
+
+POLL_S, CONNECT_S, COMMAND_S = 5.0, 3.0, 300.0
+FAILOVER = timedelta(seconds=60)   # after a last heartbeat, in which further work may be lost
+CLEANUP_AGAIN_S = 60.0
+ONE_RUN_S = 75.0   # the rules wait for up to a minute without a change
+UNAVAILABLE_BACKUP_HOSTS = ("SELECT host FROM cinder.services WHERE deleted = 0"
+                            " AND `binary` = 'cinder-backup'"
+                            " AND (disabled = 1 OR updated_at < UTC_TIMESTAMP() - INTERVAL 30 SECOND)")
+CLAIMED_BY_HOST = ("SELECT w.resource_id, w.service_id, v.host FROM cinder.workers w"
+                   " JOIN cinder.services s ON s.id = w.service_id"
+                   " LEFT JOIN cinder.volumes v ON v.id = w.resource_id"
+                   " AND v.status IN ('creating', 'downloading')"
+                   " WHERE SUBSTRING_INDEX(s.host, '@', 1) = %(host)s")
+
+
+@dataclass(frozen=True)
+class Settings:
+    """The content of the settings file."""
+
+    node: str
+    controllers: dict[str, str]
+    """Their addresses, by name."""
+    port: int
+    """A port that the firewall opens between controllers."""
+    database: dict[str, Any]
+    """The arguments of ``pymysql.connect``."""
+    dead_s: int
+    heartbeats: list[str]
+    rules: list[dict[str, Any]]
+    """The fields of each ``description.Rule``."""
+    rbd: dict[str, list[str]]
+    """For each of Cinder's back ends in Ceph, the start of an rbd command for its pool."""
+    cinder_cleanup: list[str]
+    """The command that has Cinder clean up resources. Empty without Cinder."""
+    divert_unit: str
+    """The template of the unit that keeps backups away from a host. Empty without backups."""
+    diverters: list[str]
+    """The first of these that takes backups itself starts that unit."""
+    has_heat: bool
+
+
+def answers(address: str, port: int) -> bool:
+    """Whether the host is there. A refused connection is an answer."""
+    try:
+        socket.create_connection((address, port), CONNECT_S).close()
+    except ConnectionRefusedError:
+        pass
+    except OSError:
+        return False
+    return True
+
+
+class Guard:
+    """The state between two polls."""
+
+    def __init__(self, settings: Settings) -> None:
+        self._settings = settings
+        self._heartbeats = Heartbeats()
+        self._engines = heat_stacks.Engines()
+        self._cleaned_at: dict[str, float] = {}
+        self._logged: set[str] = set()
+
+    def query(self, sql: str, arguments: dict[str, Any] | None = None) -> Sequence[tuple[Any, ...]]:
+        """The rows of a SELECT, or for an UPDATE one empty row for each that changed. Raises MySQLError."""
+        timeout_s = heat_stacks.SQL_TIMEOUT_S
+        connection = pymysql.connect(**self._settings.database, autocommit=True,
+                                     connect_timeout=timeout_s, read_timeout=timeout_s)
+        with connection, connection.cursor() as cursor:
+            changed = cursor.execute(sql, arguments)
+            return cursor.fetchall() if cursor.description else [()] * changed
+
+    def log_once(self, text: str) -> None:
+        """For a state that lasts for many polls."""
+        if text not in self._logged:
+            self._logged.add(text)
+            print(text, flush=True)
+
+    def silences(self) -> dict[str, tuple[int, datetime]]:
+        """For each host: for how long all its daemons have been silent, and their last heartbeat."""
+        rows = [row for sql in self._settings.heartbeats for row in self.query(sql)]
+        self._heartbeats.observe({daemon: (beat, interval_s) for daemon, _, beat, interval_s in rows})
+        silent_s, by_host = self._heartbeats.silent_s(), dict[str, tuple[int, datetime]]()
+        for daemon, host, _, _ in rows:
+            if (beat := self._heartbeats.latest[daemon]) is not None:
+                shortest_s, last = by_host.get(host, (silent_s[daemon], beat))
+                by_host[host] = min(shortest_s, silent_s[daemon]), max(last, beat)
+        return by_host
+
+    def poll(self) -> None:
+        """Read the heartbeats, and act on them."""
+        settings = self._settings
+        first_s = min((rule["after_s"] for rule in settings.rules), default=settings.dead_s)
+        is_quiet = True
+        if settings.divert_unit:
+            self._divert_backups()
+        for host, (silent_s, last_beat) in self.silences().items():
+            address = settings.controllers.get(host)
+            if address and silent_s >= first_s and not answers(address, settings.port):
+                is_quiet = False
+                self.log_once(f"{host} has recorded no heartbeat since {last_beat} UTC, and does not answer")
+                self.settle(host, silent_s, last_beat)
+        if settings.has_heat:
+            heat_stacks.fail_abandoned({**settings.database, "database": "heat"}, self._engines)
+        if is_quiet:
+            self._logged.clear()
+
+    def _divert_backups(self) -> None:
+        """The unit is harmless for a live host, and ends by itself once that takes backups again."""
+        settings = self._settings
+        unavailable = [host for (host,) in self.query(UNAVAILABLE_BACKUP_HOSTS)]
+        if next((host for host in settings.diverters if host not in unavailable), "") == settings.node:
+            for host in set(unavailable) & set(settings.controllers):
+                self.run(("systemctl", "start", "--no-block", settings.divert_unit.format(host)))
+
+    def settle(self, host: str, silent_s: int, last_beat: datetime) -> None:
+        """Apply the rules that are due."""
+        arguments = {"host": host, "until": last_beat + FAILOVER}
+        if self._settings.cinder_cleanup and silent_s >= self._settings.dead_s:
+            self._clean_up_in_cinder(host)
+        for rule in self._settings.rules:
+            if silent_s < rule["after_s"]:
+                continue
+            table, key, condition = rule["table"], rule["key"], rule["condition"]
+            location = "t.host" if rule["writes_volume"] else "NULL"
+            update = f"UPDATE {table} t SET {rule['change']} WHERE t.{key} = %(key)s AND {condition}"
+            for resource, place in self.query(f"SELECT t.{key}, {location} FROM {table} t WHERE {condition}",
+                                              arguments):
+                if self._is_fenced(resource, place) and self.query(update, {**arguments, "key": resource}):
+                    print(f"{host} is dead: {rule['name']} {resource}: {rule['outcome']}", flush=True)
+
+    def _is_fenced(self, volume: str, place: str | None) -> bool:
+        """Cinder marks a volume as available if it cannot delete it because a client has it open. A volume
+        that a cut-off controller still writes must therefore not become deletable."""
+        if not place or is_unused(self._settings.rbd, place, volume):
+            return True
+        self.log_once(f"volume {volume} may still be open in Ceph, so it is left alone for now")
+        return False
+
+    def _clean_up_in_cinder(self, host: str) -> None:
+        if time.monotonic() < self._cleaned_at.get(host, -CLEANUP_AGAIN_S) + CLEANUP_AGAIN_S:
+            return
+        rows = self.query(CLAIMED_BY_HOST, {"host": host})
+        claims = [f"{service}:{resource}" for resource, service, place in rows
+                  if self._is_fenced(resource, place)]
+        if claims:
+            self._cleaned_at[host] = time.monotonic()
+            for claim in claims:
+                print(f"{host} is dead: Cinder cleans up {claim.partition(':')[2]}", flush=True)
+            self.run((*self._settings.cinder_cleanup, *claims))
+
+    def run(self, argv: Sequence[str]) -> None:
+        """Run a command, and log if it fails."""
+        try:
+            subprocess.run(argv, check=True, stdin=subprocess.DEVNULL, timeout=COMMAND_S)
+        except (OSError, subprocess.SubprocessError) as error:
+            self.log_once(str(error))
+
+
+def settle_departed(guard: Guard, settings: Settings, host: str) -> None:
+    """The operation has made sure that the host's daemons no longer run."""
+    silence = guard.silences().get(host)
+    if silence is None:
+        return
+    if settings.divert_unit:
+        guard.run(("systemctl", "start", settings.divert_unit.format(host)))
+    end = time.monotonic() + ONE_RUN_S
+    while time.monotonic() < end:
+        time.sleep(POLL_S)
+        guard.settle(host, settings.dead_s, silence[1])
+
+
+def main(settings: str, host: str = "") -> None:
+    """Watch until stopped. A lasting database error is logged once."""
+    loaded = Settings(**json.loads(Path(settings).read_text(encoding="utf-8")))
+    guard = Guard(loaded)
+    if host:
+        settle_departed(guard, loaded, host)
+        return
+    while True:
+        try:
+            guard.poll()
+        except pymysql.MySQLError as error:
+            guard.log_once(f"cannot use this node's database: {error}")
+        time.sleep(POLL_S)
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])

@@ -1,0 +1,124 @@
+"""Install ``node/work_guard.py`` on every controller of a cloud whose daemons record heartbeats."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import asdict
+
+from fournines.artifacts import systemd
+from fournines.blueprint.contribution import Contribution, Invariant
+from fournines.blueprint.files import NodeFile
+from fournines.blueprint.predicate import Fact, OnEvery
+from fournines.blueprint.requests import Run
+from fournines.blueprint.steps import Gate, Service
+from fournines.blueprint.unit_active import active
+from fournines.cluster.topology import Cluster, Node
+from fournines.layers import backends, oslo
+from fournines.layers.api import agent_check, procedures, units
+from fournines.layers.api.services import chosen
+from fournines.layers.api.services.variants import cinder_backends
+from fournines.layers.api.services.work import cinder
+from fournines.layers.api.services.work.description import DEAD_S
+from fournines.layers.layer import Site
+from fournines.layers.retired_units import retire
+from fournines.layers.shipped_library import library, script
+
+UNIT, SCRIPT = "fournines-work-guard.service", "/usr/lib/fournines/work_guard.py"
+SETTINGS = "/etc/fournines/work-guard.json"
+DIVERT_UNIT, CINDER_SCRIPT = "fournines-divert-backups@{}.service", "/usr/lib/fournines/cinder_work.py"
+RUNS = "api.work_guard"
+_FORMER_UNIT = "fournines-stack-guard.service"
+_MODULES = ("heartbeats", "heat_stacks", "rbd_watchers")
+_SOCKET = "/run/mysqld/mysqld.sock"
+_READY_S, _SETTLE_S = 20.0, 600.0
+
+
+def is_installed(cluster: Cluster) -> bool:
+    """Whether the cluster's controllers run the guard."""
+    return any(service.work.heartbeats for service in chosen(cluster))
+
+
+def runs_unit(cluster: Cluster, unit: str) -> bool:
+    """Whether one of the cluster's services has that unit."""
+    return any(unit in service.units for service in chosen(cluster))
+
+
+def _has(cluster: Cluster, work: object) -> bool:
+    return any(service.work is work for service in chosen(cluster))
+
+
+def rbd_commands(cluster: Cluster) -> dict[str, tuple[str, ...]]:
+    """For each of Cinder's back ends in Ceph, the start of an rbd command for its pool."""
+    return {name: ("rbd", f"--conf={backends.CEPH_CONFIG}", f"--id={backends.ceph_user(cluster, 'cinder')}",
+                   f"--pool={backends.ceph_pool(cluster, backend.pool)}")
+            for name, backend in cinder_backends.of_cluster(cluster).items() if backend.pool}
+
+
+def _cinder_command(site: Site, *arguments: str) -> tuple[str, ...]:
+    environment = site.release.environment
+    python = f"{environment.link}/bin/python" if environment else "/usr/bin/python3"
+    return (python, "-I", CINDER_SCRIPT, *arguments)
+
+
+def _settings(site: Site, node: Node) -> dict[str, object]:
+    """The fields of the script's ``Settings``."""
+    cluster, services = site.cluster, chosen(site.cluster)
+    has_cinder = _has(cluster, cinder.WORK)
+    return {
+        "node": node.name,
+        "controllers": {controller.name: str(controller.management) for controller in cluster.controllers},
+        "port": agent_check.PORT,
+        "database": {"unix_socket": _SOCKET, "user": "root"},
+        "dead_s": DEAD_S,
+        "heartbeats": [service.work.heartbeats for service in services if service.work.heartbeats],
+        "rules": [asdict(rule) for service in services for rule in service.work.rules],
+        "rbd": rbd_commands(cluster) if has_cinder else {},
+        "cinder_cleanup": ("runuser", "-u", "cinder", "--", *_cinder_command(site, "cleanup"))
+                          if has_cinder else (),
+        "divert_unit": DIVERT_UNIT if runs_unit(cluster, cinder.BACKUP_UNIT) else "",
+        # Only the node that has an active-passive database can read it.
+        "diverters": (node.name,) if oslo.one_address(cluster, "database") else site.controllers,
+        "has_heat": any(service.name == "heat" for service in services),
+    }
+
+
+def _divert_unit(site: Site) -> NodeFile:
+    """It ends after an hour, and the guard starts it again with the passwords and code of that time."""
+    document = systemd.document({
+        "Unit": {"Description": "Keeps Cinder's backups away from %i (written by Fournines)"},
+        "Service": {"Type": "notify", "User": "cinder", "Group": "cinder", "WorkingDirectory": "~",
+                    "ExecStart": f"{systemd.command(_cinder_command(site, 'divert'))} %i",
+                    "RuntimeMaxSec": 3600}})
+    return NodeFile(units.path(DIVERT_UNIT.format("")), systemd.emit(document).encode())
+
+
+def _own_files(site: Site, node: Node) -> tuple[NodeFile, ...]:
+    """Those whose change restarts the guard."""
+    modules = (file for file in library(*_MODULES) if file.content)
+    return (script("api", SCRIPT), *modules,
+            NodeFile(SETTINGS, (json.dumps(_settings(site, node), indent=1) + "\n").encode(), 0o600),
+            units.companion_file(site, UNIT, "root", "Settles the work of dead controllers",
+                                 (SCRIPT, SETTINGS)))
+
+
+def contribute(site: Site) -> Contribution:
+    """The guard starts once the services' tables exist."""
+    cluster, nodes = site.cluster, site.controllers
+    if not is_installed(cluster):
+        return Contribution()
+    shared = (*((script("api", CINDER_SCRIPT, 0o644),) if _has(cluster, cinder.WORK) else ()),
+              *((_divert_unit(site),) if runs_unit(cluster, cinder.BACKUP_UNIT) else ()))
+    paths = tuple(file.path for file in _own_files(site, cluster.controllers[0]))
+    former = retire("api", [_FORMER_UNIT for service in chosen(cluster) if service.name == "heat"], nodes)
+    return Contribution(
+        files={node.name: (*_own_files(site, node), *shared) for node in cluster.controllers},
+        services=(Service(UNIT, nodes, paths, Gate(Fact(RUNS), _READY_S),
+                          needs=procedures.before_start(cluster)),),
+        steps=former.steps, probes=(active(RUNS, UNIT, nodes), *former.probes),
+        invariants=(Invariant("the work guard runs on every controller", OnEvery(nodes, Fact(RUNS)),
+                              f"see journalctl -u {UNIT} on that node; then: fournines apply"),))
+
+
+def settle_request(host: str) -> Run:
+    """Settle a departed controller's work. A cluster that an earlier version applied has no guard."""
+    return Run(("sh", "-c", 'test ! -e "$0" || exec "$0" "$@"', SCRIPT, SETTINGS, host), timeout_s=_SETTLE_S)

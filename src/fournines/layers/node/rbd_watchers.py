@@ -1,0 +1,33 @@
+"""Ask Ceph whether a client has one of Cinder's volumes open. A dead client's watch expires after 30 s."""
+
+from __future__ import annotations
+
+import errno
+import json
+import subprocess
+from collections.abc import Mapping, Sequence
+
+TIMEOUT_S = 20.0
+
+
+def rbd_command(backends: Mapping[str, Sequence[str]], place: str, action: str, volume: str) -> list[str]:
+    """The rbd command for a volume whose host is ``HOST@BACKEND#POOL``. Empty if that is not in Ceph."""
+    start = backends.get(place.partition("@")[2].partition("#")[0])
+    return [*start, action, "--format=json", f"volume-{volume}"] if start else []
+
+
+def has_no_watchers(exit_code: int, output: str) -> bool:
+    """From the result of ``rbd status``. False if Ceph did not answer."""
+    return exit_code == errno.ENOENT or (exit_code == 0 and not json.loads(output)["watchers"])
+
+
+def is_unused(backends: Mapping[str, Sequence[str]], place: str, volume: str) -> bool:
+    """Whether no client is known to have it open. Other back ends delete a volume regardless."""
+    argv = rbd_command(backends, place, "status", volume)
+    if not argv:
+        return True
+    try:
+        done = subprocess.run(argv, capture_output=True, text=True, check=False, timeout=TIMEOUT_S)
+    except subprocess.TimeoutExpired:
+        return False
+    return has_no_watchers(done.returncode, done.stdout)
