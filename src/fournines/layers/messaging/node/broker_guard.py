@@ -29,6 +29,10 @@ of space, the broker is stopped, which clears the alarm, and is started when it 
 disks are filling too, messages are the cause and blocking publishers is correct. A memory alarm is handled by
 a restart, unless the broker holds unreplicated messages or the last restart did not help.
 
+Half-deleted queues. An unused reply or fanout queue expires after 30 minutes. If a broker is away then, the
+queue's record can outlast its replicas, and stays down for good. Once all brokers serve, the first
+deletes it.
+
 Installed as /usr/lib/fournines/broker_guard.py, beside broker_guard.erl. Standard library only.
 """
 
@@ -64,6 +68,28 @@ Stays = fun(Node) -> rpc:call(Node, persistent_term, get, [fournines_leaving, fa
 Turn = lists:all(Stays, rabbit_nodes:all() -- [node()]),
 persistent_term:put(fournines_leaving, Turn),
 io:format("~s", [Turn]).
+"""
+SWEEP_S = 30
+# A queue is deleted when two sweeps in a row find no broker whose replica of it leads. The names are those of
+# oslo.messaging, which declares such a queue again if it still needs it.
+SWEEP = """
+Transient = fun(Q) -> {resource, _, _, Name} = amqqueue:get_name(Q),
+                      re:run(Name, "^reply_|_fanout_") =/= nomatch end,
+Follows = fun(Node, Local) ->
+              case rpc:call(Node, ets, lookup, [ra_state, Local], 1000) of
+                  [] -> true;
+                  [Row] -> element(2, Row) =/= leader;
+                  _ -> false
+              end
+          end,
+Down = [Q || Q <- rabbit_amqqueue:list(), amqqueue:get_type(Q) =:= rabbit_quorum_queue, Transient(Q),
+             lists:all(fun(Node) -> Follows(Node, element(1, amqqueue:get_pid(Q))) end,
+                       maps:get(nodes, amqqueue:get_type_state(Q)))],
+Before = persistent_term:get(fournines_down_queues, []),
+persistent_term:put(fournines_down_queues, [amqqueue:get_name(Q) || Q <- Down]),
+Lasting = [Q || Q <- Down, lists:member(amqqueue:get_name(Q), Before)],
+[spawn(fun() -> rabbit_amqqueue:delete(Q, false, false, <<"fournines">>) end) || Q <- Lasting],
+io:format("~s", [lists:join(" ", [element(4, amqqueue:get_name(Q)) || Q <- Lasting])]).
 """
 WAS_PARTITIONED = "was partitioned from the others, and all serve"
 
@@ -106,11 +132,15 @@ class Answer:
                 and (self.serving > 0 or not self.reached))
 
     @property
+    def is_complete(self) -> bool:
+        """Every member serves, and none is partitioned."""
+        return self.serving + 1 == self.members == self.running and not self.partitioned
+
+    @property
     def blocks_publishers(self) -> bool:
         """Only this broker blocks publishers, and the others are a connected majority without it."""
-        return ((self.disk_needed > 0 or self.memory_alarm)
-                and self.serving + 1 == self.members == self.running
-                and not self.partitioned and 2 * self.serving > self.members)
+        has_alarm = self.disk_needed > 0 or self.memory_alarm
+        return has_alarm and self.is_complete and 2 * self.serving > self.members
 
 
 def evaluate(address: str, expressions: str) -> str:
@@ -248,7 +278,7 @@ def has_room_again(short: Path, data: Path) -> bool:
 def main(arguments: list[str]) -> int:
     """Poll until terminated."""
     address, poll_s, broker, *brokers = arguments
-    watch = Watch(broker, brokers)
+    watch, swept_at = Watch(broker, brokers), time.monotonic()
     while True:
         if has_room_again(SHORT, DATA):
             print("this broker has enough disk space again: starting it", flush=True)
@@ -267,6 +297,10 @@ def main(arguments: list[str]) -> int:
             print(f"this broker {reason}: restarting it", flush=True)
             restart(gracefully=gracefully)
             watch = Watch(broker, brokers)
+        elif answer.is_complete and broker == brokers[0] and time.monotonic() - swept_at >= SWEEP_S:
+            swept_at = time.monotonic()
+            for queue in evaluate(address, SWEEP).split():
+                print(f"the unused queue {queue} is down: deleting it", flush=True)
         time.sleep(float(poll_s) * (SOONER if answer.memory_alarm and watch.bad_polls else 1))
 
 
