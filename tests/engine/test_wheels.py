@@ -44,7 +44,8 @@ WHEEL = Wheel("sample", "1.0", hashlib.sha256(CONTENT).hexdigest())
 class Index(BaseHTTPRequestHandler):
     def do_GET(self) -> None:
         self.server.asked.append(self.path)
-        body = CONTENT if self.path.endswith(".whl") else f'<a href="/{NAME}">{NAME}</a>'.encode()
+        link = f'<a href="/{NAME}"{self.server.attributes}>{NAME}</a>'
+        body = CONTENT if self.path.endswith(".whl") else link.encode()
         self.send_response(200)
         self.send_header("Content-Type", "text/html")
         self.send_header("Content-Length", str(len(body)))
@@ -66,7 +67,7 @@ def _only_loopback(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 @pytest.fixture
 def index():
     with ThreadingHTTPServer(("127.0.0.1", 0), Index) as server:
-        server.asked = []
+        server.asked, server.attributes = [], ""
         threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
         yield server
         server.shutdown()

@@ -59,13 +59,19 @@ class Environment:
     glibc: int
     """The minor version of the distribution's C library."""
     series: Mapping[str, str]
-    """For the script: the versions of the projects that upstream's constraints leave open."""
+    """The versions that belong to the release, of the projects that upstream's constraints leave open."""
     parts: Mapping[str, Part]
     borrowed: Mapping[str, Names]
     """The projects that do not come from the index, each with the patterns of the distribution's files that
     are linked into the environment instead."""
     pins: tuple[Wheel, ...] = ()
     """The operator's replacements for wheels of the lock."""
+    library_series: Mapping[str, str] = field(default_factory=dict)
+    """The first numbers of the versions of those libraries whose fixes change more than the third number."""
+
+    def series_of(self, library: str, version: str) -> str:
+        """The first numbers that this version of a library shares with its bug-fix releases: ``17.3``."""
+        return self.library_series.get(library, ".".join(version.split(".")[:2]))
 
     @cached_property
     def _lock(self) -> str:
@@ -114,8 +120,11 @@ class Environment:
             if (name := left.pop()) not in names and name not in self.borrowed:
                 names.add(name)
                 left += self.locked[name][1]
-        pins = {each.name: each for each in self.pins}
-        return tuple(pins.get(name, self.locked[name][0]) for name in sorted(names))
+        return tuple(map(self.wheel, sorted(names)))
+
+    def wheel(self, project: str) -> Wheel:
+        """The project's pin, or else its wheel in the lock."""
+        return next((pin for pin in self.pins if pin.name == project), self.locked[project][0])
 
 
 def split(names: Iterable[str]) -> tuple[Names, Names]:

@@ -97,6 +97,7 @@ _ENVIRONMENT = Environment(
             "masakari": "==21.*", "neutron": "==28.*", "nova": "==33.*", "octavia": "==18.*",
             "openstack-heat": "==26.*", "openstack-placement": "==15.*", "ovn-octavia-provider": "==10.*",
             "swift": "==2.37.*"},
+    library_series={"keystonemiddleware": "12"},
     borrowed={
         "certifi": ("certifi",),   # Debian's reads the node's trust store, which has the cluster's CA
         # These need a compiler. Debian's ovs also has the fast JSON parser.
