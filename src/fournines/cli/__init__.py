@@ -29,6 +29,7 @@ from fournines.cli import (
     report,
     secret_import,
     status,
+    wheels,
 )
 from fournines.cli.operations import backup, ceph, maintenance, members, node, upgrade
 from fournines.errors import ClusterFileError, FourninesError, Interrupted
@@ -38,7 +39,7 @@ app = typer.Typer(
     context_settings={"help_option_names": ["-h", "--help"]},
     help="Deploy a highly available OpenStack cloud from one file, verify it, measure its failover with "
          "fault injection, and audit its configuration.")
-for part in (init, check, audit, apply, pull, credentials, secret_import, status, backup, upgrade):
+for part in (init, check, audit, apply, pull, credentials, secret_import, status, backup, upgrade, wheels):
     part.add_to(app)
 maintenance.add_to(app)
 app.add_typer(node.app, name="node")

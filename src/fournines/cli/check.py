@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import sys
 from collections.abc import Iterable, Sequence
 from dataclasses import asdict, replace
 from pathlib import Path
@@ -44,7 +45,7 @@ def check(file: File, as_json: Json = False) -> int:
     Valid but risky settings, such as all nodes in one rack, are warnings. Exit code 0 if the file is valid,
     with or without warnings, else 1. `--json` prints a list of findings. Each has its line in `place`, and
     its line or setting in `where`. If any node has a role other than controller, the last entry has the
-    severity `info` and the counts in `roles`.
+    severity `info` and the counts in `roles`. A note names the advisories to which the cluster is exposed.
 
     Example: `fournines check examples/three-controllers.yaml`
     """
@@ -66,6 +67,8 @@ def check(file: File, as_json: Json = False) -> int:
         print(json.dumps(entries, indent=1))
     else:
         _show_good(opened, warnings)
+    if exposed := checking.open_advisories(opened):
+        print(f"note: {exposed}", file=sys.stderr)
     return 0
 
 

@@ -63,13 +63,13 @@ def configured(site: Site, part: Contribution) -> Contribution:
 def with_values(file: NodeFile, values: Mapping[tuple[str, str], str],
                 renamed: Mapping[tuple[str, str], str]) -> NodeFile:
     """A file of oslo.config with these options too, and with new names for some of its own."""
-    own = {(key[0], renamed.get(key, key[1])): lines for key, lines in _parsed(file).items()}
+    own = {(key[0], renamed.get(key, key[1])): lines for key, lines in options_in(file).items()}
     return replace(file, content=_emitted(own | {key: (value,) for key, value in values.items()}))
 
 
 def replaced_options(cluster: Cluster, files: Mapping[str, Sequence[NodeFile]]) -> Iterator[Problem]:
     """The options that change a value of the layers. ``files``: each node's files without ``config``."""
-    parse = cache(_parsed)
+    parse = cache(options_in)
     for path, node, option in placed(cluster):
         key = (section_of(option.section), option.name)
         if key in _TUNABLE:
@@ -128,7 +128,7 @@ def _with_options(cluster: Cluster, file: NodeFile, by_service: Mapping[str, Opt
     service = _service_of(file)
     if service not in {*by_service, *cluster.policies}:
         return file
-    current, options = _parsed(file), by_service.get(service, {})
+    current, options = options_in(file), by_service.get(service, {})
     if file.path in _COMPUTE_FILES:
         options = {key: lines for key, lines in options.items() if key[0] not in _NOT_ON_COMPUTES}
     elif file.path != _api_file(service):
@@ -142,7 +142,8 @@ def _with_options(cluster: Cluster, file: NodeFile, by_service: Mapping[str, Opt
     return replace(file, content=_emitted({**current, **options}))
 
 
-def _parsed(file: NodeFile) -> Options:
+def options_in(file: NodeFile) -> Options:
+    """What a file of oslo.config sets."""
     found: Options = {}
     for section, entry in _entries(ini.parse(file.content.decode(), ini.Dialect.OSLO)):
         found[section, entry.key] = (*found.get((section, entry.key), ()), entry.value or "")

@@ -22,6 +22,13 @@ def check(opened: Opened) -> list[Finding]:
                          if each.where not in warned)]
 
 
+def open_advisories(opened: Opened) -> str:
+    """One line about the advisories to which the cluster is exposed, or an empty string."""
+    from fournines.api.checking.advisories import mention
+
+    return mention(opened.cluster, opened.blueprint_with_placeholders())
+
+
 def with_lines(file: Path, findings: Sequence[Finding]) -> list[Finding]:
     """The findings with their file and line. The name of a setting moves into the summary."""
     from fournines.cluster.file import places_of

@@ -12,6 +12,7 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import NamedTuple
 
+from fournines.api.checking.advisories import mention
 from fournines.api.operations import release_upgrade
 from fournines.api.operations.maintenance import drain_stages, drained, reboot_stages, resume_stages
 from fournines.api.operations.operation import Apply, Context, Local, Operation, Stage, Steps
@@ -69,6 +70,9 @@ def upgrade(nodes: Collection[str] = (), *, refresh: bool = True, stop_after_fir
             if progress is None:
                 context.notice("no upgrade to another release is unfinished")
             return release_upgrade.rollback(context, progress) if progress else []
+        if not packages.has_told_of_advisories and (exposed := mention(cluster, context.blueprint)):
+            context.notice(exposed)
+        packages.has_told_of_advisories = True
         if old and (nodes or not refresh):
             raise Refused("--node and --no-refresh are for package updates, not for a change of release",
                           hint="leave them out; --stop-after-first moves one controller")
@@ -88,6 +92,7 @@ class _Upgrade:
     refresh: bool
     found: dict[str, Updates] = field(default_factory=dict)
     """By node. It is kept from the preview, so that the run installs the versions that were confirmed."""
+    has_told_of_advisories: bool = False
 
     async def stages(self, context: Context, running: Mapping[str, releases.Running]) -> Sequence[Stage]:
         site, is_resumed = context.site, _stopped_at(context) is not None

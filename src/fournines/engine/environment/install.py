@@ -6,14 +6,18 @@ import json
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import asdict
 from importlib.resources import files
+from typing import TYPE_CHECKING
 
 from fournines.blueprint.contribution import Contribution
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.requests import NODE_PYTHON, Run, SendWheels
 from fournines.blueprint.steps import On, Step
-from fournines.distros.environment import INSTALLER, Environment
+from fournines.distros.environment import INSTALLER, Environment, Wheel
 from fournines.engine.steps.desired_state import FilesAsDesired, PathState
 from fournines.layers.layer import Site
+
+if TYPE_CHECKING:
+    from fournines.engine.compile import Blueprint
 
 STEP = "packages: install OpenStack"
 _INCOMING = "/var/cache/fournines/wheels"
@@ -53,6 +57,15 @@ def requests(environment: Environment, parts: Collection[str], index: str = "") 
                        (*environment.pip_options, *((f"--index-url={index}",) if index else ()))),
             Run((*NODE_PYTHON, "-", "install", *parts), stdin=script,
                 env={"FOURNINES_ENVIRONMENT": json.dumps(asked)}, timeout_s=_INSTALL_S))
+
+
+def wheels_of(blueprint: Blueprint) -> list[Wheel]:
+    """The wheels that any node has, by name."""
+    wheels: set[Wheel] = set()
+    for step in blueprint.steps:
+        for node_requests in step.do.values() if step.name == STEP else ():
+            wheels.update(*(request.wheels for request in node_requests if isinstance(request, SendWheels)))
+    return sorted(wheels)
 
 
 def _parts(layers: Iterable[Contribution]) -> Mapping[str, tuple[str, ...]]:

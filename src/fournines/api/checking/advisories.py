@@ -1,0 +1,143 @@
+"""The advisories that concern a cluster's wheels. It reads the cluster file, and reaches no node."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from fournines.api.checking.exposure import CONDITIONS, Exposure, Status
+from fournines.distros import PLATFORMS
+from fournines.distros.advisories import Advisory, known
+from fournines.distros.environment import Wheel
+from fournines.engine.environment import install
+from fournines.errors import FourninesError
+
+if TYPE_CHECKING:
+    from fournines.api.context import Opened
+    from fournines.cluster.topology import Cluster
+    from fournines.engine.compile import Blueprint
+
+
+@dataclass(frozen=True, slots=True)
+class Assessment:
+    """What one advisory means for the cluster."""
+
+    id: str
+    aliases: tuple[str, ...]
+    package: str
+    version: str
+    """That of the lock, or of the cluster's pin."""
+    effect: str
+    status: Status
+    reason: str = ""
+    remedy: str = ""
+    affected: tuple[str, ...] = ()
+    fixed: tuple[str, ...] = ()
+    source: str = "release"
+    """``release`` or ``osv``."""
+
+
+@dataclass(frozen=True, slots=True)
+class Advisories:
+    """The most urgent come first."""
+
+    release: str
+    is_locked: bool
+    """If not, the distribution's packages bring the fixes, and nothing is listed."""
+    advisories: tuple[Assessment, ...] = ()
+    osv_asked: bool = False
+    osv_error: str = ""
+
+    def having(self, status: Status) -> list[Assessment]:
+        """Those with that status."""
+        return [assessment for assessment in self.advisories if assessment.status is status]
+
+
+def advisories(opened: Opened, *, osv_url: str = "") -> Advisories:
+    """The release's known advisories, without those that the lock or a pin has fixed.
+
+    With ``osv_url``, also those that this OSV server has for the cluster's wheels."""
+    cluster = opened.cluster
+    if cluster.platform.release.environment is None:
+        return Advisories(cluster.release, is_locked=False)
+    blueprint = opened.blueprint_with_placeholders()
+    assessments, osv_error = list(_of_release(cluster, blueprint)), ""
+    if osv_url:
+        try:
+            assessments += _of_osv(osv_url, install.wheels_of(blueprint), assessments)
+        except FourninesError as problem:
+            osv_error = problem.message
+    assessments.sort(key=lambda assessment: list(Status).index(assessment.status))
+    return Advisories(cluster.release, True, tuple(assessments), bool(osv_url) and not osv_error, osv_error)
+
+
+def mention(cluster: Cluster, blueprint: Blueprint) -> str:
+    """One line about the advisories to which the cluster is exposed, or an empty string."""
+    exposed = [f"{assessment.id} ({assessment.package})" for assessment in _of_release(cluster, blueprint)
+               if assessment.status is Status.EXPOSED]
+    if not exposed:
+        return ""
+    return (f"on release {cluster.release}, this cluster is exposed to {', '.join(exposed)}; "
+            "see fournines advisories")
+
+
+def _of_release(cluster: Cluster, blueprint: Blueprint) -> Iterator[Assessment]:
+    environment = cluster.platform.release.environment
+    if environment is None:
+        return
+    installed = install.wheels_of(blueprint)
+    for advisory in known():
+        if advisory.package not in environment.locked:
+            continue
+        wheel = environment.wheel(advisory.package)
+        is_affected = advisory.affects(wheel.version)
+        if is_affected is False:
+            continue
+        if wheel not in installed:
+            exposure = Exposure(Status.UNUSED, f"no node has {wheel.name}")
+        elif advisory.condition:
+            exposure = CONDITIONS[advisory.condition](cluster, blueprint)
+        else:
+            exposure = Exposure(Status.EXPOSED)
+        if exposure.status is Status.EXPOSED and is_affected is None:
+            exposure = Exposure(Status.UNKNOWN, "Fournines does not know whether the pin has the fix",
+                                "look for the advisory in that wheel's changes")
+        elif exposure.status is Status.EXPOSED and not exposure.remedy:
+            exposure = exposure._replace(remedy=_remedy(cluster, advisory))
+        yield Assessment(advisory.id, tuple(advisory.aliases), wheel.name, wheel.version, advisory.effect,
+                         *exposure, tuple(advisory.affected), tuple(advisory.fixed))
+
+
+def _remedy(cluster: Cluster, advisory: Advisory) -> str:
+    """Names a release only if its lock has the fix, and the cluster can upgrade to it."""
+    remedy = "pin a wheel that has the fix"
+    for platform in PLATFORMS:
+        release, environment = platform.release, platform.release.environment
+        if environment is None or advisory.package not in environment.locked:
+            continue
+        if advisory.affects(environment.wheel(advisory.package).version) is not False:
+            continue
+        if release.name == cluster.release:
+            return f"remove wheels.pins.{advisory.package}"
+        if cluster.release in release.upgrades_from:
+            remedy += f", or upgrade to release {release.name}"
+    return remedy
+
+
+def _of_osv(url: str, wheels: Sequence[Wheel], listed: Sequence[Assessment]) -> list[Assessment]:
+    """OSV has some flaws twice, under names that are aliases of each other."""
+    from fournines.api.checking import osv  # imported late: httpx loads slowly
+
+    seen = {(assessment.package, name) for assessment in listed
+            for name in (assessment.id, *assessment.aliases)}
+    assessments = []
+    for wheel, name, aliases, summary in osv.vulnerabilities(url, wheels):
+        names = {(wheel.name, alias) for alias in (name, *aliases)}
+        if seen.isdisjoint(names):
+            assessments.append(Assessment(
+                name, aliases, wheel.name, wheel.version, summary, Status.UNKNOWN,
+                "OSV lists it for this version, which a node has",
+                f"read https://osv.dev/vulnerability/{name}", source="osv"))
+        seen |= names
+    return assessments

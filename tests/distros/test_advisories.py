@@ -1,0 +1,120 @@
+"""The advisories of a cluster file, with OSV's part served on loopback."""
+
+from __future__ import annotations
+
+import json
+import socket
+import threading
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+
+import pytest
+
+from distros.test_locked_release import ENVIRONMENT, HASH, written
+from fournines import api
+from fournines.api.checking.exposure import CONDITIONS
+from fournines.cli import run
+from fournines.distros.advisories import known
+
+NO_VERIFICATION = "config: {glance: {oslo_messaging_rabbit: {ssl_enforce_hostname_verification: false}}}"
+ENTRIES = {"GHSA-1": {"aliases": ["CVE-2099-1"], "summary": "A \x1b[2J flaw"},
+           "PYSEC-1": {"aliases": ["CVE-2099-1"], "details": "The same flaw"},
+           "PYSEC-2": {"details": "On the second page\nmore"},
+           "GHSA-3": {"aliases": ["CVE-2026-90460"], "summary": "Known to the release"}}
+
+
+def statuses(file) -> dict[str, str]:
+    return {advisory.id: advisory.status for advisory in api.advisories(api.load(file)).advisories}
+
+
+class Osv(BaseHTTPRequestHandler):
+    def do_POST(self) -> None:
+        queries = json.loads(self.rfile.read(int(self.headers["Content-Length"])))["queries"]
+        self.server.queries += queries
+        self.answer(self.server.broken or {"results": [self.result(query) for query in queries]})
+
+    def result(self, query: dict) -> dict:
+        if query["package"] != {"name": "keystone", "ecosystem": "PyPI"}:
+            return {}
+        if query.get("page_token") == "more":
+            return {"vulns": [{"id": "PYSEC-2"}]}
+        return {"vulns": [{"id": "GHSA-1"}, {"id": "PYSEC-1"}, {"id": "GHSA-3"}], "next_page_token": "more"}
+
+    def do_GET(self) -> None:
+        self.answer(ENTRIES[self.path.removeprefix("/v1/vulns/")])
+
+    def answer(self, data: dict) -> None:
+        self.send_response(200)
+        self.end_headers()
+        self.wfile.write(json.dumps(data).encode())
+
+    def log_message(self, *_: object) -> None:
+        pass
+
+
+@pytest.fixture
+def osv(monkeypatch):
+    monkeypatch.setenv("no_proxy", "127.0.0.1")
+    with ThreadingHTTPServer(("127.0.0.1", 0), Osv) as server:
+        server.queries, server.broken, server.url = [], None, f"http://127.0.0.1:{server.server_port}"
+        threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
+        yield server
+        server.shutdown()
+
+
+def test_every_advisory_knows_the_locked_version():
+    for advisory in known():
+        assert advisory.affects(ENVIRONMENT.wheel(advisory.package).version) is not None, advisory.id
+        assert advisory.condition in ("", *CONDITIONS)
+
+
+def test_what_the_lock_has_not_fixed_is_listed(tmp_path):
+    assert statuses(written(tmp_path, "everything")) == {
+        "OSSN-0105": "exposed", "CVE-2026-90460": "exposed", "OSSN-0101": "exposed", "OSSN-0097": "exposed",
+        "LP-2167496": "exposed", "OSSN-0096": "protected", "CVE-2026-71196": "protected"}
+
+
+@pytest.mark.parametrize(("more", "advisory", "status"), [
+    ("", "OSSN-0101", "unused"),
+    (NO_VERIFICATION, "OSSN-0096", "exposed"),
+    ("config: {glance: {DEFAULT: {enabled_import_methods: '[web-download]'}}}", "CVE-2026-71196", "exposed"),
+    ("policies: {glance: closed.yaml}", "OSSN-0105", "protected"),
+    (f"wheels: {{pins: {{keystonemiddleware: 12.0.0 {HASH}}}}}", "OSSA-2026-050", "exposed"),
+    (f"wheels: {{pins: {{oslo-messaging: 17.3.0 {HASH}}}}}", "OSSN-0096", "exposed"),
+    (f"wheels: {{pins: {{keystone: 29.1.1 {HASH}}}}}", "CVE-2026-90460", "unknown")])
+def test_settings_and_pins_decide(tmp_path, more, advisory, status):
+    (tmp_path / "closed.yaml").write_text('tasks_api_access: "!"\n')
+    assert statuses(written(tmp_path, "three-controllers", more))[advisory] == status
+
+
+def test_check_names_what_is_exposed_and_keeps_its_json(tmp_path, capsys):
+    assert run(["check", str(written(tmp_path, "three-controllers")), "--json"]) == 0
+    out, err = capsys.readouterr()
+    assert json.loads(out) == []
+    assert ("CVE-2026-90460 (keystone)" in err, "OSSN-0101" in err) == (True, False)
+
+
+def test_a_packaged_release_points_to_debian(tmp_path, capsys, osv):
+    file = written(tmp_path, "three-controllers", release="2025.1")
+    assert run(["advisories", str(file), "--osv-url", osv.url]) == 0
+    assert ("security-tracker.debian.org" in capsys.readouterr().out, osv.queries) == (True, [])
+
+
+def test_osv_adds_each_further_flaw_once(tmp_path, capsys, osv):
+    file = written(tmp_path, "three-controllers", f"wheels: {{pins: {{keystone: 29.0.0 {HASH}}}}}")
+    assert run(["advisories", str(file), "--osv-url", osv.url, "--json"]) == 1
+    result = json.loads(capsys.readouterr().out)
+    assert {entry["id"]: entry["effect"] for entry in result["advisories"] if entry["source"] == "osv"} == {
+        "GHSA-1": r"A \x1b[2J flaw", "PYSEC-2": "On the second page"}
+    asked = {query["package"]["name"]: query["version"] for query in osv.queries}
+    assert (asked["keystone"], "nova" in asked, result["osv_asked"]) == ("29.0.0", False, True)
+
+
+def test_it_says_when_osv_could_not_be_asked(tmp_path, capsys, osv):
+    file, osv.broken = str(written(tmp_path, "three-controllers")), {"results": []}
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        for url in (f"http://127.0.0.1:{closed.getsockname()[1]}", osv.url):
+            assert run(["advisories", file, "--osv-url", url]) == 1
+            out, err = capsys.readouterr()
+            assert "could not ask OSV" in err
+            assert ("CVE-2026-90460" in out, "OSV was not asked" in out) == (True, True)
