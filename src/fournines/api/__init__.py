@@ -13,6 +13,7 @@ if TYPE_CHECKING:
     from fournines.api.applying import apply
     from fournines.api.auditing import audit
     from fournines.api.checking.advisories import advisories
+    from fournines.api.checking.wheel_cache import fetch_wheels
     from fournines.api.connection import Via
     from fournines.api.context import Opened, load
     from fournines.api.credentials import admin_credentials
@@ -21,13 +22,14 @@ if TYPE_CHECKING:
     from fournines.api.operations.running import operate, preview
     from fournines.api.record.pulling import pull
 
-__all__ = ["Opened", "Via", "admin_credentials", "advisories", "apply", "audit", "load", "operate", "plan",
-           "preview", "pull", "run_drill", "status", "verify"]
+__all__ = ["Opened", "Via", "admin_credentials", "advisories", "apply", "audit", "fetch_wheels", "load",
+           "operate", "plan", "preview", "pull", "run_drill", "status", "verify"]
 
 _MODULES = {"Opened": "context", "Via": "connection", "admin_credentials": "credentials", "apply": "applying",
             "audit": "auditing", "load": "context", "plan": "inspecting", "run_drill": "drilling",
             "status": "inspecting", "verify": "inspecting", "operate": "operations.running",
-            "preview": "operations.running", "pull": "record.pulling", "advisories": "checking.advisories"}
+            "preview": "operations.running", "pull": "record.pulling", "advisories": "checking.advisories",
+            "fetch_wheels": "checking.wheel_cache"}
 
 
 def __getattr__(name: str) -> object:

@@ -24,6 +24,7 @@ OSV_URL = "https://api.osv.dev"
 def add_to(app: typer.Typer) -> None:
     """Register the commands."""
     app.command()(advisories)
+    app.command()(fetch_wheels)
 
 
 def advisories(
@@ -60,6 +61,33 @@ def advisories(
     if result.having(Status.EXPOSED):
         return 1
     return 2 if result.osv_error or result.having(Status.UNKNOWN) else 0
+
+
+def fetch_wheels(
+    file: MaybeFile = None,
+    everything: Annotated[bool, typer.Option(
+        "--all", help="Also those of the services that the cluster does not use.")] = False,
+    as_json: Json = False,
+) -> int:
+    """Fill the cache with the wheels of the cluster's release and pins, without reaching a node.
+
+    For a site without a package index: run it where there is one, and copy the cache to the workstation.
+    There it downloads nothing, and confirms that every wheel has its hash. `XDG_CACHE_HOME` moves the cache.
+
+    Examples: `fournines fetch-wheels cluster.yaml` · `fournines fetch-wheels cluster.yaml --all`
+    """
+    from fournines.api.checking import wheel_cache
+
+    filled = wheel_cache.fetch_wheels(open_cluster(file), everything=everything,
+                                      on_notice=lambda note: print(f"note: {note}", file=sys.stderr))
+    if as_json:
+        print(json.dumps(asdict(filled), indent=1))
+    elif filled.wheels:
+        print(f"{filled.cache} has all {len(filled.wheels)} wheels for release {filled.release}; "
+              f"{filled.fetched} of them are new")
+    else:
+        print(f"this cluster needs no wheels on release {filled.release}")
+    return 0
 
 
 def _show(result: Advisories) -> None:

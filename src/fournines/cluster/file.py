@@ -42,7 +42,7 @@ from fournines.cluster.timers.derive import BY_NAME, derive
 from fournines.cluster.timers.overrides import ALIASES, read_overrides
 from fournines.cluster.tls.settings import CertificateFiles, Stage, Tls
 from fournines.cluster.topology import ROLES, Cluster, DrillRules, Network, Node, Reach, Recovery, Vip, Wheels
-from fournines.cluster.wheels import wheel_errors
+from fournines.cluster.wheels import wheel_errors, with_files_in
 from fournines.cluster.wording import problems_of
 from fournines.distros import platform_of
 from fournines.errors import ClusterFileError
@@ -71,6 +71,7 @@ def load(path: FilePath, specs: Mapping[str, type]) -> Cluster:
     if problems or model is None:
         raise _refusal(path, document, problems)
     cluster = _cluster(model, draft)
+    cluster = replace(cluster, wheels=with_files_in(path.parent, cluster.wheels))
     if refused := [*usage_errors(cluster), *tls_errors(cluster)] or _wrong_certificates(cluster, path):
         raise _refusal(path, document, refused)
     policies, unread = read_policies(cluster, model.policies, path.parent)

@@ -19,11 +19,13 @@ INSTALLER = "installer"
 
 
 class Wheel(NamedTuple):
-    """One file of a package index."""
+    """One file of a package index, or of the operator's."""
 
     name: str
     version: str
     sha256: str
+    file: str = ""
+    """Its path on the workstation, if it does not come from the index."""
 
     def __str__(self) -> str:
         return f"{self.name}=={self.version} --hash=sha256:{self.sha256}"
@@ -46,6 +48,13 @@ class Part:
     """Texts by path. Those in ``{root}/bin`` are programs."""
     commands: tuple[Names, ...] = ()
     """What root runs last. They must be safe to repeat."""
+    extends: str = ""
+    """For a plugin, which has no user: the service that loads it."""
+
+    @property
+    def service(self) -> str:
+        """The service that runs its code."""
+        return self.extends or self.user
 
 
 @dataclass(frozen=True)
@@ -81,7 +90,7 @@ class Environment:
     @cached_property
     def root(self) -> str:
         """Its directory on the nodes."""
-        inputs = repr((self._lock, self.parts, self.borrowed, sorted(self.pins)))
+        inputs = repr((self._lock, self.parts, self.borrowed, sorted(map(str, self.pins))))
         return f"{self.link}-{hashlib.sha256(inputs.encode()).hexdigest()[:8]}"
 
     @property
@@ -112,6 +121,10 @@ class Environment:
                 name, _, version = pinned.partition("==")
                 found[name] = Wheel(name, version, sha256), tuple(needs.split())
         return found
+
+    def parts_of(self, service: str) -> Names:
+        """The parts whose code a service may run, on any node."""
+        return tuple(name for name, part in self.parts.items() if part.service == service)
 
     def wheels(self, parts: Iterable[str]) -> tuple[Wheel, ...]:
         """Those that a node with these parts needs."""

@@ -73,7 +73,7 @@ _PARTS = {
                f"{_LOCAL}/local_settings.d/_0000_node.py": _HORIZON_SNIPPETS,
                "{root}/bin/horizon-manage": _HORIZON_MANAGE},
         commands=(("mkdir", "-p", f"{_DASHBOARD}/local_settings.d"), *_STATIC_FILES)),
-    "heat-dashboard": Part(("heat-dashboard",), commands=(
+    "heat-dashboard": Part(("heat-dashboard",), extends="horizon", commands=(
         ("cp", "-rT", "{site}/heat_dashboard/enabled", f"{_LOCAL}/enabled"),
         ("cp", "-rT", "{site}/heat_dashboard/conf", "{site}/openstack_dashboard/conf"),
         *_stock(f"{_DASHBOARD}/local_settings.d",

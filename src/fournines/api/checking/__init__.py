@@ -18,8 +18,8 @@ def check(opened: Opened) -> list[Finding]:
         raise ClusterFileError(invalid)
     warnings = opened.warnings
     warned = {each.where for each in warnings}
-    return [*warnings, *(each for each in (*_replaced_options(opened), *_shared_ports(opened))
-                         if each.where not in warned)]
+    return [*warnings, *(each for each in (*_replaced_options(opened), *_shared_ports(opened),
+                                           *_lost_wheels(opened)) if each.where not in warned)]
 
 
 def open_advisories(opened: Opened) -> str:
@@ -54,6 +54,14 @@ def _replaced_options(opened: Opened) -> Iterator[Finding]:
                         nodes=tuple(replace(node, config=()) for node in cluster.nodes))
         files = replace(opened, cluster=plain).blueprint_with_placeholders().files
         yield from map(as_warning, replaced_options(cluster, files))
+
+
+def _lost_wheels(opened: Opened) -> Iterator[Finding]:
+    from fournines.engine.environment.wheels import is_lost
+
+    for pin in filter(is_lost, opened.cluster.wheels.pins):
+        yield Finding(Severity.WARNING, f"{pin.file} does not exist, so it cannot be installed on a node",
+                      "copy the file there, or correct the path", where=f"wheels.pins.{pin.name}")
 
 
 def _shared_ports(opened: Opened) -> Iterator[Finding]:

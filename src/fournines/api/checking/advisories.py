@@ -94,6 +94,8 @@ def _of_release(cluster: Cluster, blueprint: Blueprint) -> Iterator[Assessment]:
         is_affected = advisory.affects(wheel.version)
         if is_affected is False:
             continue
+        if wheel.file:   # a patched wheel may keep its version
+            is_affected = None
         if wheel not in installed:
             exposure = Exposure(Status.UNUSED, f"no node has {wheel.name}")
         elif advisory.condition:

@@ -44,10 +44,35 @@ def config_errors(cluster: Cluster) -> Iterator[Problem]:
         key = (node and node.name, option.service, section_of(option.section), option.name)
         if key in seen:
             yield Problem(path, f"{option} is written twice", "write it once", at_key=True)
-        elif problem := (_misplaced(cluster, path, node, option) or _unknown(cluster, path, node, option)
-                         or _wrong_value(path, option)):
+        elif problem := _misplaced(cluster, path, node, option):
+            yield problem
+        elif (problem := _unknown(cluster, path, node, option)) and not _pins_that_may_add(cluster, option):
+            yield problem
+        elif problem := _wrong_value(path, option):
             yield problem
         seen.add(key)
+
+
+def options_of_pins(cluster: Cluster) -> Iterator[Problem]:
+    """Warnings about the options that are accepted only because a pinned version may add them."""
+    for path, node, option in placed(cluster):
+        if (pins := _pins_that_may_add(cluster, option)) and (problem := _unknown(cluster, path, node, option)):
+            guess = f"{problem.instead} Otherwise, " if problem.instead.endswith("?") else ""
+            yield Problem(path, f"without pins, {problem.what}; it is written for {', '.join(pins)}",
+                          f"{guess}if a pinned version has it, write {{unchecked: VALUE}}")
+
+
+def _pins_that_may_add(cluster: Cluster, option: ServiceOption) -> list[str]:
+    """The lists of options are those of the lock. No pin brings an option's former name back."""
+    release = cluster.platform.release
+    if release.environment is None or not release.environment.pins:
+        return []
+    if option.name in options_of(option.service, release.options).moved.get(section_of(option.section), ()):
+        return []
+    environment = release.environment
+    wheels = environment.wheels(environment.parts_of(option.service))
+    return [f"{wheel.name} {wheel.version}" for wheel in wheels
+            if wheel.sha256 != environment.locked[wheel.name][0].sha256]
 
 
 def _misplaced(cluster: Cluster, path: Path, node: Node | None, option: ServiceOption) -> Problem | None:

@@ -12,6 +12,7 @@ from pathlib import PurePosixPath
 from typing import Any
 
 from fournines.cluster.config.recovery import config_warnings
+from fournines.cluster.config.rules import options_of_pins
 from fournines.cluster.config.types import value_warnings
 from fournines.cluster.document import Problem, setting_name
 from fournines.cluster.rules.capacity import capacity_risks
@@ -23,6 +24,7 @@ from fournines.cluster.rules.membership import BMC_AGENT
 from fournines.cluster.rules.services import IMAGES_MOUNT, incomplete_services
 from fournines.cluster.rules.system import system_risks
 from fournines.cluster.topology import INTERNAL, PUBLIC, Cluster
+from fournines.cluster.wheels import wheel_warnings
 from fournines.findings import Finding, Severity
 
 _LENIENT_RELEASE = "zed"
@@ -47,7 +49,8 @@ def usage_warnings(cluster: Cluster) -> Iterator[Finding]:
     for problem in (*_mistakes(cluster), *_unused_networks(cluster), *incomplete_services(cluster),
                     *firewall_warnings(cluster), *similar_domains(cluster), *system_risks(cluster),
                     *hardware_risks(cluster), *config_warnings(cluster), *value_warnings(cluster),
-                    *capacity_risks(cluster), *bridged_logins(cluster)):
+                    *capacity_risks(cluster), *bridged_logins(cluster), *wheel_warnings(cluster),
+                    *options_of_pins(cluster)):
         yield as_warning(problem)
 
 

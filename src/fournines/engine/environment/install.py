@@ -53,10 +53,15 @@ def requests(environment: Environment, parts: Collection[str], index: str = "") 
              "borrowed": [each for patterns in environment.borrowed.values() for each in patterns],
              "parts": {name: asdict(part) for name, part in environment.parts.items() if name in parts}}
     script = files("fournines.layers.node").joinpath("install_environment.py").read_text(encoding="utf-8")
-    return (SendWheels(_INCOMING, wheels,
-                       (*environment.pip_options, *((f"--index-url={index}",) if index else ()))),
+    return (sending(environment, wheels, index),
             Run((*NODE_PYTHON, "-", "install", *parts), stdin=script,
                 env={"FOURNINES_ENVIRONMENT": json.dumps(asked)}, timeout_s=_INSTALL_S))
+
+
+def sending(environment: Environment, wheels: tuple[Wheel, ...], index: str = "") -> SendWheels:
+    """The request that fetches these wheels, and puts them on a node."""
+    index_options = (f"--index-url={index}",) if index else ()
+    return SendWheels(_INCOMING, wheels, (*environment.pip_options, *index_options))
 
 
 def wheels_of(blueprint: Blueprint) -> list[Wheel]:

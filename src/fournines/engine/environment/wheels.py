@@ -77,7 +77,7 @@ async def fetch(requests: Iterable[SendWheels], notice: Callable[[str], None],
 async def _download(work: Path, wheels: Sequence[Wheel], options: Sequence[str],
                     notice: Callable[[str], None], stop: asyncio.Event) -> None:
     desired, log = work / "requirements.txt", work / "log"
-    desired.write_text("".join(f"{wheel}\n" for wheel in wheels))
+    desired.write_text("".join(f"{_requirement(wheel)}\n" for wheel in wheels))
     with log.open("wb") as output:
         process = await asyncio.create_subprocess_exec(
             sys.executable, "-m", "pip", "download", "--no-deps", "--require-hashes", "--no-input",
@@ -100,6 +100,19 @@ async def _download(work: Path, wheels: Sequence[Wheel], options: Sequence[str],
     _keep(work)
 
 
+def is_lost(wheel: Wheel) -> bool:
+    """Whether it is a pinned file that is neither in its place nor in the cache."""
+    return bool(wheel.file) and not os.path.isfile(wheel.file) and cached(wheel) is None
+
+
+def _requirement(wheel: Wheel) -> str:
+    """pip also checks a file of the operator's: its hash, and that it is for the nodes' Python."""
+    if is_lost(wheel):
+        raise FourninesError(f"wheels.pins.{wheel.name} names {wheel.file}, which does not exist",
+                             hint="no node was changed. Copy the file there, or correct the pin")
+    return f"{Path(wheel.file).as_uri()} --hash=sha256:{wheel.sha256}" if wheel.file else str(wheel)
+
+
 def _keep(work: Path) -> None:
     for path in work.glob("*.whl"):
         folder = cache() / _sha256(path)
@@ -114,6 +127,9 @@ def _failure(log: str) -> FourninesError:
         return FourninesError("\n".join(("a wheel does not have the expected hash:", *lines[mismatch + 1:])),
                               hint="no node was changed. Correct the sha256 of a pin. For any other wheel, "
                                    "the index or a proxy has altered the file: do not use it")
+    if unsupported := next((line for line in lines if "is not a supported wheel" in line), ""):
+        return FourninesError(unsupported.removeprefix("ERROR: ").replace("this platform.", "the nodes"),
+                              hint="no node was changed. Build it for their Python, and manylinux on x86-64")
     errors = [line for line in lines if line.startswith(("ERROR", "WARNING: Retrying"))] or lines
     return FourninesError("\n".join(("cannot download OpenStack's wheels:", *errors[-_LAST_LINES:])),
                           hint="no node was changed. Check that this machine reaches the package index: "

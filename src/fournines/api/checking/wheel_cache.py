@@ -1,0 +1,36 @@
+"""Fill and verify the workstation's cache of wheels for a cluster file. It reaches no node."""
+
+from __future__ import annotations
+
+import asyncio
+from dataclasses import dataclass
+
+from fournines.api.context import Notify, Opened, ignore
+from fournines.engine.environment import install, wheels
+
+
+@dataclass(frozen=True, slots=True)
+class Filled:
+    """The cache, once it has every wheel."""
+
+    release: str
+    cache: str
+    wheels: tuple[str, ...] = ()
+    """As requirements with hashes."""
+    fetched: int = 0
+    """How many of them the cache lacked."""
+
+
+def fetch_wheels(opened: Opened, *, everything: bool = False, on_notice: Notify = ignore) -> Filled:
+    """With ``everything``, also the wheels of the services that the cluster does not use."""
+    cluster, cache = opened.cluster, str(wheels.cache())
+    environment = cluster.platform.release.environment
+    if environment is None:
+        return Filled(cluster.release, cache)
+    if everything:
+        needed = environment.wheels(environment.parts)
+    else:
+        needed = tuple(install.wheels_of(opened.blueprint_with_placeholders()))
+    missing = [wheel for wheel in needed if wheels.cached(wheel) is None]
+    asyncio.run(wheels.fetch([install.sending(environment, needed, cluster.wheels.index)], on_notice))
+    return Filled(cluster.release, cache, tuple(map(str, needed)), len(missing))
