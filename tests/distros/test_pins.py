@@ -106,7 +106,8 @@ def test_a_pin_outside_the_release_gets_a_warning(tmp_path, project, version, me
 
 
 def test_an_unknown_option_is_written_only_for_a_service_that_runs_a_pin(tmp_path):
-    file = written(tmp_path, "three-controllers", f"{NEW_OPTION}\nwheels: {{pins: {{oslo-db: 18.0.9 {HASH}}}}}")
+    pin = f"wheels: {{pins: {{oslo-db: 18.0.9 {HASH}}}}}"
+    file = written(tmp_path, "three-controllers", f"{NEW_OPTION}\n{pin}")
     assert "it is written for oslo-db 18.0.9" in warnings(file)["config.keystone.token.added_by_the_fix"]
     files = api.load(file).blueprint_with_placeholders().files["ctl1"]
     assert [item.path for item in files if b"added_by_the_fix" in item.content] == [

@@ -21,6 +21,7 @@ ROOT = Path(__file__).parents[2]
 SHIPPED = ROOT / "src" / "fournines"
 AGENTS = ROOT / "src" / "fournines" / "ocf"
 LIST = "FILES"
+_DIGEST = re.compile(r"(/opt/fournines/openstack/[0-9.]+-[a-z]+)-[0-9a-f]{8}")   # it changes with the lock
 
 
 def blueprint(example: Path) -> Blueprint:
@@ -45,7 +46,8 @@ def rendered(example: Path) -> dict[str, str]:
     for node in compiled.nodes:
         files = [each for each in compiled.files[node] if not each.path.startswith(META_DATA)]
         texts[f"{node}/{LIST}"] = _list(compiled, node, scripts)
-        texts |= {node + each.path: each.content.decode() for each in files if each.content not in scripts}
+        texts |= {node + each.path: _DIGEST.sub(r"\1-HASH", each.content.decode())
+                  for each in files if each.content not in scripts}
     return texts
 
 

@@ -78,8 +78,8 @@ class WheelsSection(BaseModel):
 
 def with_files_in(folder: Path, wheels: Wheels) -> Wheels:
     """With the path of each pinned file taken as relative to the folder."""
-    return replace(wheels, pins=tuple(pin._replace(file=str(folder.absolute() / pin.file)) if pin.file else pin
-                                      for pin in wheels.pins))
+    pins = (pin._replace(file=str(folder.absolute() / pin.file)) if pin.file else pin for pin in wheels.pins)
+    return replace(wheels, pins=tuple(pins))
 
 
 def wheel_errors(cluster: Cluster) -> Iterator[Problem]:
@@ -139,7 +139,7 @@ def wheel_warnings(cluster: Cluster) -> Iterator[Problem]:
                                 "security fixes", "remove the pin")
         elif pin.name not in environment.series and not _is_of_series(pin.version, series):
             yield Problem(path, f"{pin.name} {pin.version} does not belong to release {cluster.release}, "
-                                f"which has {locked}", f"write a version {series}.*, or test the pin in a lab")
+                                f"which has {locked}", f"write a version {series}.*, or test it in a lab")
 
 
 def _is_of_series(version: str, series: str) -> bool:

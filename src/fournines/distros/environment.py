@@ -59,7 +59,9 @@ class Part:
 
 @dataclass(frozen=True)
 class Environment:
-    """Another lock, pin or part gives another directory, so a running service never sees its code change."""
+    """Another lock, pin or part gives another directory, so a running service never sees its code change.
+
+    A service's files name a link of its own, see ``root_of``. So it restarts only if its own code differs."""
 
     release: str
     """Its lock is ``RELEASE/wheels.lock`` beside this module. scripts/openstack_lock writes it."""
@@ -90,8 +92,28 @@ class Environment:
     @cached_property
     def root(self) -> str:
         """Its directory on the nodes."""
-        inputs = repr((self._lock, self.parts, self.borrowed, sorted(map(str, self.pins))))
-        return f"{self.link}-{hashlib.sha256(inputs.encode()).hexdigest()[:8]}"
+        return f"{self.link}-{_digest(self._lock, self.parts, self.borrowed, sorted(map(str, self.pins)))}"
+
+    def root_of(self, service: str) -> str:
+        """A link whose name covers only the service's own wheels and parts. It never changes its target,
+        which is the first directory on the node that had them."""
+        return self.service_roots[service]
+
+    @cached_property
+    def service_roots(self) -> Mapping[str, str]:
+        """``root_of`` for every service."""
+        roots = {}
+        for service in dict.fromkeys(part.service for part in self.parts.values()):
+            names = self.parts_of(service)
+            wheels = self.wheels(names) if self._lock else ()
+            digest = _digest([wheel.sha256 for wheel in wheels], [self.parts[name] for name in names],
+                             self.python, self.borrowed)
+            roots[service] = f"{self.link}-{service}-{digest}"
+        return roots
+
+    def site_of(self, service: str) -> str:
+        """The site-packages below ``root_of``."""
+        return self.site.replace(self.root, self.root_of(service))
 
     @property
     def link(self) -> str:
@@ -138,6 +160,10 @@ class Environment:
     def wheel(self, project: str) -> Wheel:
         """The project's pin, or else its wheel in the lock."""
         return next((pin for pin in self.pins if pin.name == project), self.locked[project][0])
+
+
+def _digest(*inputs: object) -> str:
+    return hashlib.sha256(repr(inputs).encode()).hexdigest()[:8]
 
 
 def split(names: Iterable[str]) -> tuple[Names, Names]:

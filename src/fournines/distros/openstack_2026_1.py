@@ -152,33 +152,37 @@ _MODULES = {
 }
 
 
-def _wsgi(root: str, module: str) -> dict[str, str]:
+def _wsgi(environment: Environment, application: str, module: str) -> dict[str, str]:
+    service = application.partition("-")[0]
+    root = environment.root_of(service)
     # Nova takes its pipeline from the first of these files. An upgraded node has 2025.1's in /etc.
     variable = {"nova": f"OS_NOVA_CONFIG_FILES={root}/etc/nova/api-paste.ini;nova.conf",
-                "designate": f"OS_DESIGNATE_CONFIG_DIR={root}/etc/designate"}.get(module.partition(".")[0])
+                "designate": f"OS_DESIGNATE_CONFIG_DIR={root}/etc/designate"}.get(service)
     # Without eventlet, Python's teardown waits for threads that never end, and a stop takes a minute.
     return {"virtualenv": root, "module": f"{module}:application", "skip-atexit-teardown": "true",
             **({"env": variable} if variable else {})}
 
 
-def _options(root: str) -> dict[str, Options]:
+def _options(environment: Environment) -> dict[str, Options]:
+    def paste(service: str, name: str = "api-paste.ini") -> str:
+        return f"{environment.root_of(service)}/etc/{service}/{name}"
+
     # Nova's daemons sleep this long whenever they stop, busy or not. The default of 160 s exceeds the time
     # after which systemd kills them.
     stop = {("DEFAULT", "manager_shutdown_timeout"): "5", ("DEFAULT", "graceful_shutdown_timeout"): "60"}
     # Masakari refuses to start without this option. Empty, it keeps no progress details, as before.
     no_details = {("taskflow", "connection"): ""}
     return {
-        "/etc/cinder/cinder.conf": {("DEFAULT", "api_paste_config"): f"{root}/etc/cinder/api-paste.ini"},
+        "/etc/cinder/cinder.conf": {("DEFAULT", "api_paste_config"): paste("cinder")},
         "/etc/glance/glance-api.conf": {
-            ("paste_deploy", "config_file"): f"{root}/etc/glance/glance-api-paste.ini"},
-        "/etc/heat/heat.conf": {("paste_deploy", "api_paste_config"): f"{root}/etc/heat/api-paste.ini"},
+            ("paste_deploy", "config_file"): paste("glance", "glance-api-paste.ini")},
+        "/etc/heat/heat.conf": {("paste_deploy", "api_paste_config"): paste("heat")},
         "/etc/keystone/keystone.conf": {},
-        "/etc/masakari/masakari.conf": {
-            **no_details, ("wsgi", "api_paste_config"): f"{root}/etc/masakari/api-paste.ini"},
+        "/etc/masakari/masakari.conf": {**no_details, ("wsgi", "api_paste_config"): paste("masakari")},
         "/etc/masakari/masakari-manage.conf": no_details,
-        "/etc/neutron/neutron.conf": {("DEFAULT", "api_paste_config"): f"{root}/etc/neutron/api-paste.ini"},
+        "/etc/neutron/neutron.conf": {("DEFAULT", "api_paste_config"): paste("neutron")},
         "/etc/neutron/plugins/ml2/ml2_conf.ini": {},
-        "/etc/nova/nova.conf": {**stop, ("wsgi", "api_paste_config"): f"{root}/etc/nova/api-paste.ini"},
+        "/etc/nova/nova.conf": {**stop, ("wsgi", "api_paste_config"): paste("nova")},
         "/etc/nova/nova-compute.conf": stop,
     }
 
@@ -186,20 +190,22 @@ def _options(root: str) -> dict[str, Options]:
 @cache
 def _release(pins: tuple[Wheel, ...]) -> Release:
     environment = replace(_ENVIRONMENT, pins=pins)
-    root, site = environment.root, environment.site
+    root, site = environment.root_of, environment.site_of
     return Release(
         name="2026.1", aliases=("gazpacho",), options="Gazpacho", oslo_messaging=(17, 3),
         services=_SERVICES, packages=_PACKAGES, environment=environment, pinned=_release,
-        programs=f"{root}/bin", python=(f"{environment.link}/bin/python", "-I"),
-        wsgi={**{name: _wsgi(root, module) for name, module in _MODULES.items()},
+        programs=f"{environment.root}/bin", python=(f"{environment.link}/bin/python", "-I"),
+        wsgi={**{name: _wsgi(environment, name, module) for name, module in _MODULES.items()},
               # Its module would read the pipeline from /etc.
-              "barbican-api": {"virtualenv": root, "skip-atexit-teardown": "true",
-                               "paste": f"config:{root}/etc/barbican/barbican-api-paste.ini"}},
-        paths={"glance.metadefs": f"{root}/etc/glance/metadefs",
-               "heat.paste": f"{root}/etc/heat/api-paste.ini", "aodh.paste": f"{site}/aodh/api/api-paste.ini",
-               "horizon.manage": f"{root}/bin/horizon-manage", "horizon.static": f"{site}/static"},
-        settings=_options(root), rootwrap={"/etc/cinder/cinder.conf": "cinder",
-                                           "/etc/nova/nova-compute.conf": "nova"},
+              "barbican-api": {"virtualenv": root("barbican"), "skip-atexit-teardown": "true",
+                               "paste": f"config:{root('barbican')}/etc/barbican/barbican-api-paste.ini"}},
+        paths={"glance.metadefs": f"{root('glance')}/etc/glance/metadefs",
+               "heat.paste": f"{root('heat')}/etc/heat/api-paste.ini",
+               "aodh.paste": f"{site('aodh')}/aodh/api/api-paste.ini",
+               "horizon.manage": f"{root('horizon')}/bin/horizon-manage",
+               "horizon.static": f"{site('horizon')}/static"},
+        settings=_options(environment),
+        rootwrap={"/etc/cinder/cinder.conf": "cinder", "/etc/nova/nova-compute.conf": "nova"},
         renamed={("cache", "memcache_socket_timeout"): "socket_timeout",
                  ("ml2", "tenant_network_types"): "project_network_types"},
         upgrades_from={"2025.1": tuple(dict.fromkeys(key.partition(".")[0] for key in _BEFORE.services))},

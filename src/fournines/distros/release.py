@@ -70,12 +70,21 @@ class Release:
 
     @property
     def unit_settings(self) -> Mapping[str, str]:
+        """For a unit that runs the programs of several services, and so restarts with every new lock."""
+        return self.unit_settings_of("")
+
+    def unit_settings_of(self, service: str) -> Mapping[str, str]:
         """For the section Service of its units, so that a daemon finds the helpers of its own version."""
-        return {"ExecSearchPath": f"{self.programs}:/usr/sbin:/usr/bin"} if self.environment else {}
+        search_path = f"{self._programs_of(service)}:/usr/sbin:/usr/bin"
+        return {"ExecSearchPath": search_path} if self.environment else {}
 
     def program(self, name: str) -> str:
-        """The path of one of its programs, such as ``nova-conductor``."""
-        return self.paths.get(name, f"{self.programs}/{name}")
+        """The path of one of its programs, such as ``nova-conductor``. Its name begins with its service."""
+        return self.paths.get(name, f"{self._programs_of(name.partition('-')[0])}/{name}")
+
+    def _programs_of(self, service: str) -> str:
+        roots = self.environment.service_roots if self.environment else {}
+        return f"{roots[service]}/bin" if service in roots else self.programs
 
     def command(self, program: str, *arguments: str) -> tuple[str, ...]:
         """A manage command, or a script that runs some. It finds this release's programs by their names."""

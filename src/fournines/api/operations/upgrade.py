@@ -28,6 +28,7 @@ from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import On, Step
 from fournines.cluster.topology import COMPUTE, CONTROLLER
 from fournines.cluster.wording import proposal
+from fournines.distros.environment import Environment
 from fournines.engine.compile import chosen
 from fournines.engine.environment.contributions import for_release
 from fournines.engine.steps.desired_state import Phase, UnitIn, When
@@ -112,7 +113,7 @@ class _Upgrade:
                    if self.found[name].packages and name in (self.only or names)}
         context.result["updates"] = {name: [{"name": each.name, "old": each.old, "new": each.new}
                                             for each in packages] for name, packages in pending.items()}
-        lock = self._new_lock(context, running)
+        lock = await self._new_lock(context, running)
         if not pending and not is_resumed and not lock:
             return []
         _refuse_new_series(pending)
@@ -126,11 +127,15 @@ class _Upgrade:
                   for each in await _node_stages(context, parts, pending)]
         return [*lock, *_download(pending), *stages, *self._last_stages(context, pending)]
 
-    def _new_lock(self, context: Context, running: Mapping[str, releases.Running]) -> list[Stage]:
-        """A newer lock or a pin gives another environment, to which an ordinary apply moves the units."""
+    async def _new_lock(self, context: Context, running: Mapping[str, releases.Running]) -> list[Stage]:
+        """A newer lock or a pin gives another environment, to which an ordinary apply moves the units
+        whose code it changes."""
         environment = context.site.release.environment
+        if environment is None:
+            return []
         named = {root for each in running.values() for root in each.environments}
-        if environment is None or not (named - {environment.root} or context.remembered.get(_LOCK)):
+        is_outdated = bool(named - {*environment.service_roots.values()} or context.remembered.get(_LOCK))
+        if not is_outdated and not await _lacks_environment(context, environment):
             return []
         if self.only:
             raise Refused("the lock or a pin has changed, which concerns every node", hint="leave --node out")
@@ -146,6 +151,16 @@ class _Upgrade:
         if not changed or openstack - pending.keys():
             return []
         return [Apply("complete the schema migrations"), *data_migrations(context)]
+
+
+async def _lacks_environment(context: Context, environment: Environment) -> bool:
+    """Whether a node that has the release has it from another lock. The controllers' units may be current."""
+    request = Run(("readlink", environment.link), check=False)
+    nodes = [node for node in context.nodes if node not in context.skipped]
+    probe = Probe("node.environment", dict.fromkeys(nodes, request),
+                  lambda reply: str(reply.get("stdout", "")).strip() if isinstance(reply, dict) else "")
+    targets = (await context.observe([probe])).known(probe.name).values()
+    return any(target and not environment.root.endswith(f"/{target}") for target in targets)
 
 
 def _in_order(site: Site) -> list[str]:

@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 
 PROBE, RECORD = "node.releases", "/var/lib/fournines/upgrade/record.json"
 _UNITS, _DROP_IN = "/etc/systemd/system", ".d/fournines.conf"
-_ENVIRONMENT = re.compile(rf"{HOME}/([0-9.]+)-[0-9a-f]+")
+_ENVIRONMENT = re.compile(rf"{HOME}/([0-9.]+)-(?:[a-z]+-)?[0-9a-f]+")
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,7 +64,7 @@ class Running:
     releases: tuple[str, ...]
     """The releases of its units. None before its first apply, and two while it moves."""
     environments: tuple[str, ...]
-    """The virtual environments that they name."""
+    """The services' links that they name. An earlier Fournines wrote the environment itself."""
     progress: Progress | None
 
 

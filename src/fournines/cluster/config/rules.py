@@ -44,11 +44,8 @@ def config_errors(cluster: Cluster) -> Iterator[Problem]:
         key = (node and node.name, option.service, section_of(option.section), option.name)
         if key in seen:
             yield Problem(path, f"{option} is written twice", "write it once", at_key=True)
-        elif problem := _misplaced(cluster, path, node, option):
-            yield problem
-        elif (problem := _unknown(cluster, path, node, option)) and not _pins_that_may_add(cluster, option):
-            yield problem
-        elif problem := _wrong_value(path, option):
+        elif problem := (_misplaced(cluster, path, node, option) or _unread(cluster, path, node, option)
+                         or _wrong_value(path, option)):
             yield problem
         seen.add(key)
 
@@ -56,10 +53,15 @@ def config_errors(cluster: Cluster) -> Iterator[Problem]:
 def options_of_pins(cluster: Cluster) -> Iterator[Problem]:
     """Warnings about the options that are accepted only because a pinned version may add them."""
     for path, node, option in placed(cluster):
-        if (pins := _pins_that_may_add(cluster, option)) and (problem := _unknown(cluster, path, node, option)):
+        pins = _pins_that_may_add(cluster, option)
+        if pins and (problem := _unknown(cluster, path, node, option)):
             guess = f"{problem.instead} Otherwise, " if problem.instead.endswith("?") else ""
             yield Problem(path, f"without pins, {problem.what}; it is written for {', '.join(pins)}",
                           f"{guess}if a pinned version has it, write {{unchecked: VALUE}}")
+
+
+def _unread(cluster: Cluster, path: Path, node: Node | None, option: ServiceOption) -> Problem | None:
+    return None if _pins_that_may_add(cluster, option) else _unknown(cluster, path, node, option)
 
 
 def _pins_that_may_add(cluster: Cluster, option: ServiceOption) -> list[str]:

@@ -47,7 +47,7 @@ def _rootwrap_paths(project: str) -> tuple[str, str]:
 
 def _rootwrap(environment: Environment, project: str) -> tuple[NodeFile, NodeFile]:
     """The daemon runs ``sudo PROJECT-rootwrap`` by name, so sudo's search path selects the version."""
-    (settings, rules), root = _rootwrap_paths(project), environment.root
+    (settings, rules), root = _rootwrap_paths(project), environment.root_of(project)
     programs = (f"{root}/bin", "/usr/sbin", "/usr/bin")
     document = ini.oslo({"DEFAULT": {"filters_path": f"{root}/etc/{project}/rootwrap.d",
                                      "exec_dirs": ",".join(programs), "rlimit_nofile": 1024}})

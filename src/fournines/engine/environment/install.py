@@ -37,11 +37,17 @@ def steps(site: Site, layers: Collection[Contribution]) -> tuple[Step, ...]:
 
 
 def marks(site: Site, layers: Iterable[Contribution]) -> dict[str, tuple[NodeFile, ...]]:
-    """By node, the files that the installer writes last. They are read through the link, to check it too."""
+    """By node, the files that the installer writes last. They are read through the links, to check those."""
     if (environment := site.release.environment) is None:
         return {}
-    return {node: tuple(NodeFile(f"{environment.link}/parts/{name}", environment.root.encode())
-                        for name in parts) for node, parts in _parts(layers).items()}
+    return {node: tuple(mark for name in parts for mark in _marks_of(environment, name))
+            for node, parts in _parts(layers).items()}
+
+
+def _marks_of(environment: Environment, part: str) -> tuple[NodeFile, NodeFile]:
+    service_root = environment.root_of(environment.parts[part].service)
+    return (NodeFile(f"{environment.link}/parts/{part}", environment.root.encode()),
+            NodeFile(f"{service_root}/parts/{part}.linked", service_root.encode()))
 
 
 def requests(environment: Environment, parts: Collection[str], index: str = "") -> tuple[SendWheels, Run]:
@@ -51,11 +57,22 @@ def requests(environment: Environment, parts: Collection[str], index: str = "") 
              "python": environment.python, "incoming": _INCOMING, "wheels": [each.sha256 for each in wheels],
              "installer": next(each.sha256 for each in wheels if each.name == INSTALLER),
              "borrowed": [each for patterns in environment.borrowed.values() for each in patterns],
-             "parts": {name: asdict(part) for name, part in environment.parts.items() if name in parts}}
+             "parts": {name: asdict(part) for name, part in environment.parts.items() if name in parts},
+             "services": _services(environment, parts)}
     script = files("fournines.layers.node").joinpath("install_environment.py").read_text(encoding="utf-8")
     return (sending(environment, wheels, index),
             Run((*NODE_PYTHON, "-", "install", *parts), stdin=script,
                 env={"FOURNINES_ENVIRONMENT": json.dumps(asked)}, timeout_s=_INSTALL_S))
+
+
+def _services(environment: Environment, parts: Collection[str]) -> dict[str, dict[str, object]]:
+    """By a service's link: its parts among these, and their wheels as positions in the list of all."""
+    positions = {wheel: position for position, wheel in enumerate(environment.wheels(parts))}
+    services: dict[str, dict[str, object]] = {}
+    for service, link in environment.service_roots.items():
+        if own := [name for name in environment.parts_of(service) if name in parts]:
+            services[link] = {"parts": own, "wheels": [positions[wheel] for wheel in environment.wheels(own)]}
+    return services
 
 
 def sending(environment: Environment, wheels: tuple[Wheel, ...], index: str = "") -> SendWheels:

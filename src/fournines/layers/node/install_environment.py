@@ -18,6 +18,7 @@ import pwd
 import shutil
 import subprocess
 import sys
+from collections.abc import Collection
 from pathlib import Path
 from typing import Any
 
@@ -102,23 +103,26 @@ def set_up(part: dict[str, Any], root: str, site: str) -> None:
         run(*map(filled, command))
 
 
-def remove_unused(home: Path) -> None:
-    """The environments that no unit names and no release's link leads to."""
+def remove_unused(home: Path, needed: Collection[str] = ()) -> None:
+    """The environments that nothing leads to: no unit, no release's link, and no link in ``needed``."""
     units = "".join(path.read_text(errors="replace") for path in UNITS.glob("*.service") if path.is_file())
-    linked = {path.resolve() for path in home.iterdir() if path.is_symlink()}
-    for path in home.iterdir():
-        if not path.is_symlink() and path.resolve() not in linked and f"{path}/" not in units:
+    paths = list(home.iterdir())
+    used = {path.resolve() for path in paths
+            if "-" not in path.name or str(path) in needed or f"{path}/" in units}
+    for path in paths:
+        if path.is_symlink() and path.resolve() not in used:
+            path.unlink()
+    for path in paths:
+        if path.is_dir() and path.resolve() not in used:
             shutil.rmtree(path / "parts", ignore_errors=True)   # first, so that a remainder is never trusted
             (path / "wheels.txt").unlink(missing_ok=True)
             shutil.rmtree(path)
 
 
-def install(desired: dict[str, Any]) -> None:
-    """Runs that overlap take turns."""
-    root, link = Path(desired["root"]), Path(desired["link"])
+def build(desired: dict[str, Any]) -> None:
+    """Add the wheels and parts that an environment lacks."""
+    root = Path(desired["root"])
     marks = root / "parts"
-    root.parent.mkdir(parents=True, exist_ok=True)
-    fcntl.flock(os.open(root.parent, os.O_RDONLY), fcntl.LOCK_EX)
     unpack(desired)
     borrow(Path(desired["site"]), desired["borrowed"])
     for name, part in desired["parts"].items():
@@ -128,12 +132,37 @@ def install(desired: dict[str, Any]) -> None:
     marks.mkdir(exist_ok=True)
     for name in desired["parts"]:
         (marks / name).write_text(desired["root"])
+
+
+def link_service(desired: dict[str, Any], link: Path, parts: list[str], wheels: list[int]) -> None:
+    """A link that exists keeps its target, from which the service may be running. That older environment has
+    the same versions of the service's wheels, so a further part of the service is added there."""
+    if not link.is_dir():
+        link.unlink(missing_ok=True)
+        link.symlink_to(Path(desired["root"]).name)
+    root = link.with_name(link.readlink().name)
+    if not all((root / "parts" / name).exists() for name in parts):
+        build({**desired, "root": str(root), "site": desired["site"].replace(desired["root"], str(root)),
+               "wheels": [desired["wheels"][position] for position in wheels],
+               "parts": {name: desired["parts"][name] for name in parts}})
+    for name in parts:
+        (link / "parts" / f"{name}.linked").write_text(str(link))
+
+
+def install(desired: dict[str, Any]) -> None:
+    """Runs that overlap take turns."""
+    root, link = Path(desired["root"]), Path(desired["link"])
+    root.parent.mkdir(parents=True, exist_ok=True)
+    fcntl.flock(os.open(root.parent, os.O_RDONLY), fcntl.LOCK_EX)
+    build(desired)
+    for path, service in desired["services"].items():
+        link_service(desired, Path(path), service["parts"], service["wheels"])
     following = link.with_name(".next")
     following.unlink(missing_ok=True)
     following.symlink_to(root.name)
     following.replace(link)
     shutil.rmtree(desired["incoming"])
-    remove_unused(root.parent)
+    remove_unused(root.parent, desired["services"])
 
 
 if __name__ == "__main__":
