@@ -14,7 +14,7 @@ from fournines.api.record.releases import daemons
 from fournines.artifacts import ini
 from fournines.cluster.config.renamed import with_former_names
 from fournines.distros import DISTROS, platform_of
-from fournines.distros.environment import PART, split
+from fournines.distros.environment import PART, Part, split
 from fournines.distros.options import login, options_of, release_bit
 from fournines.engine.environment import install
 from fournines.errors import ClusterFileError
@@ -66,7 +66,28 @@ def test_every_unit_of_openstack_names_the_environment(everything, tmp_path):
     for daemon in daemons(api.load(written(tmp_path, "everything")).cluster):
         for node in daemon.nodes:
             [unit] = [each for each in everything.files[node] if each.path.endswith(f"/{daemon.unit}")]
-            assert f"{ENVIRONMENT.root}/bin:" in unit.content.decode()
+            assert any(f"{root}/bin:" in unit.content.decode() for root in ENVIRONMENT.service_roots.values())
+    assert not [item.path for items in everything.files.values() for item in items
+                if ENVIRONMENT.root.encode() in item.content]
+
+
+@pytest.mark.parametrize(("pin", "services"), [
+    ("keystone: 29.1.9", {"keystone"}), ("heat-dashboard: 15.0.9", {"horizon"}),
+    ("os-vif: 4.3.9", {"nova", "neutron"})])
+def test_a_pin_changes_only_the_files_of_the_services_that_run_it(everything, tmp_path, pin, services):
+    pinned = blueprint(written(tmp_path, "everything", f"wheels: {{pins: {{{pin} {HASH}}}}}"))
+    changed = {item for node, items in pinned.files.items() for item in {*items} - {*everything.files[node]}
+               if not item.path.startswith("/etc/fournines/backup")}   # they hold the cluster file
+    named = {name for item in changed for name in re.findall(rb"/2026\.1-([a-z]+)-", item.content)}
+    assert named == {name.encode() for name in services}
+    assert all(any(name in item.path.replace("openstack-dashboard", "horizon") for name in services)
+               for item in changed)
+
+
+def test_a_further_part_changes_no_other_service():
+    more = replace(ENVIRONMENT, parts={**ENVIRONMENT.parts, "new": Part(("pbr",), "new")})
+    assert more.root != ENVIRONMENT.root
+    assert more.service_roots.items() > ENVIRONMENT.service_roots.items()
 
 
 def test_every_rendered_option_exists(everything):

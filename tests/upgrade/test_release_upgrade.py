@@ -68,6 +68,8 @@ class Cloud:
         elif asked := json.loads(request.env.get("FOURNINES_ENVIRONMENT", "{}")):
             node.files |= {f"{asked['link']}/parts/{part}": FakeFile(asked["root"].encode())
                            for part in asked["parts"]}
+            node.files |= {f"{link}/parts/{part}.linked": FakeFile(link.encode())
+                           for link, service in asked["services"].items() for part in service["parts"]}
             event = f"install {' '.join(sorted(asked['parts']))} {name}"
         elif isinstance(request, RunInUnit):
             self.expanded |= {request.user} & {*EXPANDED}
@@ -221,7 +223,7 @@ def test_nothing_moves_after_a_failed_download_a_failed_check_or_another_edit(cl
     assert [each for each in cloud.events if not each.startswith("install")] == []
 
 
-def test_a_compute_that_missed_it_catches_up_and_a_pin_moves_every_node(cloud, monkeypatch):
+def test_a_compute_that_missed_it_catches_up_and_a_pin_moves_its_service(cloud, monkeypatch):
     cloud.nodes["cmp2"].unreachable = "powered off"
     assert run("upgrade", "--yes") == 1
     assert RECORD not in cloud.nodes["ctl1"].files
@@ -234,7 +236,8 @@ def test_a_compute_that_missed_it_catches_up_and_a_pin_moves_every_node(cloud, m
         node.script(lambda request: isinstance(request, Run) and "refresh" in request.argv,
                     {"rc": 0, "stdout": json.dumps({"updates": [], "kept": []})})
     assert run("upgrade", "--yes") == 0
-    assert {"nova-compute cmp2", "keystone ctl3"} <= set(cloud.restarts())
+    assert {"nova-compute cmp2", "nova-api ctl3"} <= set(cloud.restarts())
+    assert {restart.partition("-")[0] for restart in cloud.restarts()} == {"nova"}
     assert install.STEP not in {step.name for step in api.plan(api.load(cloud.file)).steps}
 
 

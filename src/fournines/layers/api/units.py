@@ -49,7 +49,7 @@ def unit_file(site: Site, unit: str, user: str, description: str, command: Seque
             "CacheDirectory": user,
             **({"ExecStartPre": systemd.command(("/usr/bin/mountpoint", "-q", mount))} if mount else {}),
             "ExecStart": systemd.command(command),
-            **site.release.unit_settings,
+            **site.release.unit_settings_of(user),
             **({} if is_active_passive else {"Restart": "always",
                                              "RestartSec": site.timers.seconds("systemd.restart_delay")}),
             "LimitNOFILE": 65535,
@@ -62,15 +62,15 @@ def unit_file(site: Site, unit: str, user: str, description: str, command: Seque
 
 
 def companion_file(site: Site, unit: str, user: str, description: str, command: Sequence[Scalar],
-                   further: Mapping[str, Scalar] | None = None) -> NodeFile:
+                   further: Mapping[str, Scalar] | None = None, service: str = "") -> NodeFile:
     """A unit for another daemon of an active/active service. It has no runtime directory, because systemd
     would remove that from under the service's other units when this one stops. ``further`` goes into its
-    section Service."""
+    section Service. ``service`` is the one that it belongs to, if it has another user."""
     document = systemd.document({
         "Unit": {"Description": f"{description} (written by Fournines)", "After": "network-online.target",
                  "Wants": "network-online.target", "StartLimitIntervalSec": 0},
         "Service": {"User": user, "Group": user, "WorkingDirectory": "~",
-                    "ExecStart": systemd.command(command), **site.release.unit_settings,
+                    "ExecStart": systemd.command(command), **site.release.unit_settings_of(service or user),
                     "Restart": "always", "RestartSec": site.timers.seconds("systemd.restart_delay"),
                     "LimitNOFILE": 65535, **(further or {})},
         "Install": {"WantedBy": "multi-user.target"},

@@ -192,12 +192,13 @@ def _metadata(site: Site, node: Node) -> tuple[NodeFile, ...]:
 def unit_file(site: Site, path: str, description: str, after: str,
               service: Mapping[str, systemd.Value], stops_before: tuple[str, ...] = ()) -> NodeFile:
     """Replaces Debian's unit, which starts after a local database and broker, and gives up on failure."""
+    project = path.rpartition("/")[2].partition("-")[0]
     document = systemd.document({
         "Unit": {"Description": f"{description} (written by Fournines)",
                  "After": " ".join(("network-online.target fournines-ovn-chassis.service", after,
                                     *stops_before)),
                  "Wants": f"network-online.target {after}", "StartLimitIntervalSec": 0},
-        "Service": {**service, **site.release.unit_settings, "Restart": "always", "RestartSec": 5,
+        "Service": {**service, **site.release.unit_settings_of(project), "Restart": "always", "RestartSec": 5,
                     "LimitNOFILE": 65535},
         "Install": {"WantedBy": "multi-user.target"},
     })

@@ -132,7 +132,7 @@ def _unit(site: Site, kind: str, unit: str) -> NodeFile:
                  "After": "network-online.target", "Wants": "network-online.target"},
         "Service": {"User": "swift", "Group": "swift", "WorkingDirectory": "~", "CacheDirectory": "swift",
                     "ExecStart": systemd.command((site.release.program(program), config_path(kind))),
-                    **site.release.unit_settings, "LimitNOFILE": 65535},
+                    **site.release.unit_settings_of("swift"), "LimitNOFILE": 65535},
         "Install": {"WantedBy": "multi-user.target"}})
     return NodeFile(unit_path(unit), systemd.emit(document).encode())
 

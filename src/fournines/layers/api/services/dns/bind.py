@@ -67,7 +67,7 @@ zone "{CATALOG}" {{
     return (NodeFile(path, config.encode()),
             units.companion_file(site, UNIT, layout.bind_user, "Name server for Designate's zones",
                                  ("/usr/sbin/named", "-g", "-c", path),
-                                 {"AmbientCapabilities": "CAP_NET_BIND_SERVICE"}))
+                                 {"AmbientCapabilities": "CAP_NET_BIND_SERVICE"}, service="designate"))
 
 
 def ports(cluster: Cluster) -> Iterator[Port]:

@@ -45,7 +45,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
                              (program("ceilometer-polling"), config, "--polling-namespaces", "central")),
         script("api", WATCHDOG),
         units.companion_file(site, WATCHDOG_UNIT, "root", "Restarts a central agent that has left its group",
-                             (WATCHDOG, CENTRAL_UNIT)),
+                             (WATCHDOG, CENTRAL_UNIT), service="ceilometer"),
     )
 
 
