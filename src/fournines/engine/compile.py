@@ -30,7 +30,7 @@ from fournines.distros import Distro
 from fournines.engine import os_release
 from fournines.engine.environment import contributions, install
 from fournines.engine.steps import desired_state
-from fournines.engine.steps.service_steps import service_steps
+from fournines.engine.steps.service_steps import ServiceSteps, service_steps
 from fournines.engine.steps.step_order import ordered_steps, refuse_twice
 from fournines.errors import ClusterFileError
 from fournines.findings import Finding
@@ -63,6 +63,8 @@ class Blueprint:
     computes: frozenset[str] = frozenset()
     """The compute-only nodes. They are changed in batches, and skipped if they are down or fail."""
     storage: tuple[Callable[[Snapshot], StorageReport | None], ...] = ()
+    unit_steps: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    """By a service's unit: the names of the steps that configure, start and restart it."""
 
     def step(self, name: str) -> Step:
         """The step with that name. Raises KeyError."""
@@ -139,6 +141,7 @@ def compile(cluster: Cluster, timers: Timers, secrets: Mapping[str, str],
     blueprint = Blueprint(
         cluster.name, nodes, _without_layers(packages), _without_layers(directories), _without_layers(files),
         steps=ordered_steps(layers, parts, services, environment), probes=(), stamps=stamps,
+        unit_steps=_unit_steps(parts, services),
         distro=site.distro, computes=compute_only(cluster),
         invariants=tuple(item for part in parts.values() for item in part.invariants),
         singletons=tuple(item for part in parts.values() for item in part.singletons),
@@ -149,6 +152,16 @@ def compile(cluster: Cluster, timers: Timers, secrets: Mapping[str, str],
               *(probe for part in parts.values() for probe in part.probes))
     refuse_twice("probe", (probe.name for probe in probes))
     return replace(blueprint, probes=probes)
+
+
+def _unit_steps(parts: Mapping[str, Contribution],
+                services: Mapping[str, Sequence[ServiceSteps]]) -> dict[str, tuple[str, ...]]:
+    names: dict[str, tuple[str, ...]] = {}
+    for layer, part in parts.items():
+        for service, steps in zip(part.services, services[layer], strict=True):
+            names[service.unit] = (*names.get(service.unit, ()), steps.configure.name,
+                                   *(step.name for step in steps.all))
+    return names
 
 
 def compute_only(cluster: Cluster) -> frozenset[str]:

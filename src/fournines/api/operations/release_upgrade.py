@@ -220,11 +220,6 @@ def _old_defaults(old: Site, script: str, nodes: Collection[str]) -> Work:
                     f"they are those of {old.release.name}, and would override another release's")
 
 
-def _of_unit(step: Step, units: Collection[str]) -> bool:
-    """The engine names each step of a service after its unit."""
-    return any(word in units for word in step.name.split())
-
-
 def _in_order(daemons: Sequence[Daemon], blueprint: Blueprint) -> Blueprint:
     """Each group of units restarts after the one before it has finished on all nodes."""
     groups = [{each.unit for each in members} for _, members in groupby(daemons, lambda each: each.group)]
@@ -240,10 +235,11 @@ def _in_order(daemons: Sequence[Daemon], blueprint: Blueprint) -> Blueprint:
 def _first_controller(context: Context, node: str) -> Stage:
     """Only the services that can return, with the expansion of their schemas."""
     daemons = [each for each in releases.daemons(context.opened.cluster) if each.can_return]
-    units, whole, schemas = {each.unit for each in daemons}, context.blueprint, migrations(context)
+    whole, schemas = context.blueprint, migrations(context)
+    moving = {name for daemon in daemons for name in whole.unit_steps[daemon.unit]}
     mixed = _in_order(daemons, while_mixed(context.site, schemas, node, whole))
     own = {step.name: replace(step, do={node: step.do[node]})
-           for step in mixed.steps if _of_unit(step, units)}
+           for step in mixed.steps if step.name in moving}
     needed = {name for step in own.values() for name in step.needs}
     expansions = {step.name: step for step in mixed.steps
                   if step.name in needed - own.keys() and step.do != whole.step(step.name).do}
