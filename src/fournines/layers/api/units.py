@@ -49,7 +49,7 @@ def unit_file(site: Site, unit: str, user: str, description: str, command: Seque
             "CacheDirectory": user,
             **({"ExecStartPre": systemd.command(("/usr/bin/mountpoint", "-q", mount))} if mount else {}),
             "ExecStart": systemd.command(command),
-            **site.release.unit_settings,
+            **site.release.unit_settings_of(user),
             **({} if is_active_passive else {"Restart": "always",
                                              "RestartSec": site.timers.seconds("systemd.restart_delay")}),
             "LimitNOFILE": 65535,
@@ -62,10 +62,10 @@ def unit_file(site: Site, unit: str, user: str, description: str, command: Seque
 
 
 def companion_file(site: Site, unit: str, user: str, description: str, command: Sequence[Scalar],
-                   further: Mapping[str, Scalar] | None = None) -> NodeFile:
+                   further: Mapping[str, Scalar] | None = None, service: str = "") -> NodeFile:
     """A unit for another daemon of an active/active service. It has no runtime directory, because systemd
     would remove that from under the service's other units when this one stops. ``further`` goes into its
-    section Service.
+    section Service. ``service`` is the one that it belongs to, if it has another user.
 
     Only the main process gets SIGTERM, and passes it on. A worker that gets two drops its running jobs, and
     the programs that it has started would be killed."""
@@ -73,7 +73,7 @@ def companion_file(site: Site, unit: str, user: str, description: str, command: 
         "Unit": {"Description": f"{description} (written by Fournines)", "After": "network-online.target",
                  "Wants": "network-online.target", "StartLimitIntervalSec": 0},
         "Service": {"User": user, "Group": user, "WorkingDirectory": "~",
-                    "ExecStart": systemd.command(command), **site.release.unit_settings,
+                    "ExecStart": systemd.command(command), **site.release.unit_settings_of(service or user),
                     "Restart": "always", "RestartSec": site.timers.seconds("systemd.restart_delay"),
                     "LimitNOFILE": 65535, "KillMode": "mixed", **(further or {})},
         "Install": {"WantedBy": "multi-user.target"},

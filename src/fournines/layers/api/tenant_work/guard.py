@@ -56,7 +56,7 @@ def rbd_commands(cluster: Cluster) -> dict[str, tuple[str, ...]]:
 
 def _cinder_command(site: Site, *arguments: str) -> tuple[str, ...]:
     environment = site.release.environment
-    python = f"{environment.link}/bin/python" if environment else "/usr/bin/python3"
+    python = f"{environment.root_of('cinder')}/bin/python" if environment else "/usr/bin/python3"
     return (python, "-I", CINDER_SCRIPT, *arguments)
 
 
