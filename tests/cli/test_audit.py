@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from pathlib import Path
 from xml.etree import ElementTree
 
@@ -38,7 +39,9 @@ def test_the_guide_fails_an_audit(capsys: pytest.CaptureFixture[str]) -> None:
 
 
 def test_a_cluster_file_is_rendered_and_passes(capsys: pytest.CaptureFixture[str]) -> None:
-    assert run(EXAMPLE, "--fail-on", "warning") == 0
+    assert run(EXAMPLE) == 0
+    assert re.match(r"\d+ notes? not shown: add --notes\n\nread: ", capsys.readouterr().out)
+    assert run(EXAMPLE, "--fail-on", "warning", "--notes") == 0
     out = capsys.readouterr().out
     assert "ctl1/etc/haproxy/haproxy.cfg:" in out
     assert " files of 3 nodes" in out

@@ -67,6 +67,8 @@ def audit(
         help="The --json output of an earlier audit. Only new findings are shown and fail.")] = None,
     verbose: Annotated[bool, typer.Option(
         "--verbose", "-v", help="List every place of a finding, and every file read or skipped.")] = False,
+    notes: Annotated[bool, typer.Option(
+        "--notes", help="List the notes too, as --verbose and --fail-on info do.")] = False,
 ) -> int:
     """Find configuration that would break a cluster in a failure. Changes nothing.
 
@@ -118,7 +120,8 @@ def audit(
     elif as_json:
         print(json.dumps(found.as_data(), indent=1))
     else:
-        show_audit(plain_screen(), found, verbose=verbose)
+        show_audit(plain_screen(), found, verbose=verbose,
+                   notes=notes or verbose or fail_on is Severity.INFO)
     if fix or as_json:   # standard output is for programs
         print(summary(found, verbose=verbose), file=sys.stderr)
     return 1 if found.fails(fail_on) else 0

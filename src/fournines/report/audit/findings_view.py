@@ -21,10 +21,14 @@ _LISTED = 3   # further findings of a group, and skipped files, that are listed 
 _NAMED = 10   # the same for skipped files that look like configuration
 
 
-def show_audit(console: Console, audit: Audit, *, verbose: bool = False) -> None:
-    """Print the findings, worst first. ``verbose`` lists every place and every file."""
-    groups = audit.groups
-    _show_first(console, [group for group in groups if group[0].severity is not Severity.INFO])
+def show_audit(console: Console, audit: Audit, *, verbose: bool = False, notes: bool = True) -> None:
+    """Print the findings, worst first.
+
+    ``verbose`` lists every place and every file. Without ``notes``, those are only counted.
+    """
+    serious = [group for group in audit.groups if group[0].severity is not Severity.INFO]
+    groups = audit.groups if notes else serious
+    _show_first(console, serious)
     heading = None
     for group in groups:
         first = group[0]
@@ -41,6 +45,8 @@ def show_audit(console: Console, audit: Audit, *, verbose: bool = False) -> None
     for verdict in accepted:
         console.print(line((f"  {verdict.rule.id} {verdict.place}: {_safe(verdict.what)}: because "
                             f"{_safe(verdict.accepted)}", QUIET)))
+    if unlisted := len(audit.groups) - len(groups):
+        console.print(line((f"{count(unlisted, 'note')} not shown: add --notes", QUIET)))
     if audit.verdicts:
         console.print()
     console.print(summary(audit, verbose=verbose))
