@@ -137,3 +137,14 @@ def test_a_comment_anywhere_accepts_a_finding_about_the_whole_file() -> None:
     reasons = {verdict.rule.id: verdict.accepted for verdict in evaluate(Cloud((file,))).verdicts}
     assert reasons["COR016"] == "a test"
     assert reasons["COR001"] == ""
+
+
+def test_only_pacemakers_configuration_is_recognised_among_the_text_files_of_etc(tmp_path: Path) -> None:
+    etc = tmp_path / "ctl1" / "etc"
+    etc.mkdir(parents=True)
+    (etc / "saved.txt").write_text("node ctl1\nprimitive address IPaddr2 params ip=192.0.2.9\n")
+    (etc / "readme.txt").write_text("global\n")
+    (etc / "gone.txt").symlink_to("nowhere")
+    cloud = collect([tmp_path])
+    assert [(file.path, file.kind) for file in cloud.files] == [("/etc/saved.txt", "crm")]
+    assert not cloud.unread

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from fournines.audit.dependencies.machines import endpoints_in
-from fournines.audit.dependencies.rows import Wait
+from fournines.audit.dependencies.rows import Range, Wait
 from fournines.audit.dependencies.table import TABLE
 from fournines.audit.evaluate import evaluate
 from fournines.audit.rule import RULES
@@ -28,6 +28,13 @@ def test_every_row_has_a_rule_and_every_deployed_service_a_row():
     assert {row.rule for row in TABLE} <= RULES.keys()
     programs = {program for key in KEYS for program in key.programs.split()}
     assert programs >= {*(each.name.partition("-")[0] for each in SERVICES), "ceph", "etcd", "ovn", "sbd"}
+
+
+def test_a_range_is_the_one_that_its_rule_advises():
+    ranges = [row for row in TABLE if isinstance(row, Range)]
+    assert ranges
+    for row in ranges:
+        assert all(f" {bound:g} " in RULES[row.rule].fix for bound in (row.least, row.most) if bound)
 
 
 def test_the_options_exist_in_the_services_packages():

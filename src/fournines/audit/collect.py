@@ -131,7 +131,8 @@ class _Collector:
         node = self._node_name(root, given)
         only_etc = given.absolute().name == "etc"
         for path in self._of_node(root, only_etc):
-            self._read(node, f"/{path.relative_to(root).as_posix()}", path, root)
+            self._read(node, f"/{path.relative_to(root).as_posix()}", path, root,
+                       by_content=_is_saved_from_pacemaker(path, root))
         system = tuple(root / name for name in SYSTEM)
         for path in () if only_etc else self._below(root, 0 if _is_live(root) else _DEEPEST, roots + system):
             # In a crm report, the files that all nodes share are links to the report's top.
@@ -226,6 +227,17 @@ def _is_tree(root: Path) -> bool:
 def _may_be_read(path: Path) -> bool:
     """Whether a file outside the known places is worth recognising by its content."""
     return path.suffix in _MAYBE_CONFIGURATION or ("settings" in path.name and path.suffix in ("", ".py"))
+
+
+def _is_saved_from_pacemaker(path: Path, root: Path) -> bool:
+    """Whether a text file in a node's tree has Pacemaker's configuration, which has no usual file name."""
+    if path.suffix != ".txt":
+        return False
+    try:
+        _, content = _content(_followed(path, root))
+    except (OSError, ValueError):
+        return False
+    return kind_in(decoded(content)) in ("cib", "crm", "pcs")
 
 
 def _recognised(by_path: str, text: str) -> str:

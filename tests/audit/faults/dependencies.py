@@ -105,4 +105,6 @@ FAULTS = (
                             "<<||  'OPTIONS': {'ignore_exc': True},\n>> },\n}\n"),
     fault("MEM004", heat=f"[cache]\nenabled = true\nbackend = dogpile.cache.pymemcache{M}\n"
                          "memcache_servers = a,b\n<<||enable_retry_client = true\n>>"),
+    fault("DEP002", octavia="[health_manager]\nbind_ip = 10.9.0.<<7||2>>\n"
+                            f"controller_ip_port_list = 10.9.0.1:5555,10.9.0.2:5555{M}\n"),
 )

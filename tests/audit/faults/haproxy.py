@@ -14,6 +14,9 @@ TLS = ("frontend all\n bind 10.0.0.100:443 ssl crt /a.pem\n use_backend keystone
 VIP = ("vrrp_instance a {\n state BACKUP\n virtual_router_id 1\n priority 1\n virtual_ipaddress {\n "
        "10.0.0.100/24\n }\n}\n")
 BOTH = VIP.replace("priority 1\n", "priority 1\n virtual_ipaddress_excluded {\n fd00::100/64\n }\n")
+SQL = ("global\n maxconn 900\nlisten db{}\n bind :3306\n{} option mysql-check user a\n"
+       " server a 10.0.0.1:3306 check {}\n")
+LIMITED = "[mysqld]\nmax_connections = 300\n"
 
 FAULTS = (
     Fault("TOP013", {"haproxy": "listen a  <--\n server a 1.1.1.1:1\n server b 1.1.1.2:1\nlisten b\n"
@@ -147,4 +150,19 @@ FAULTS = (
            "keepalived": VIP, "ctl2 keepalived": VIP},
           {"haproxy": "listen a\n bind [fd00::100]:80\n", "ctl2 haproxy": "listen a\n bind [fd00::100]:80\n",
            "keepalived": BOTH, "ctl2 keepalived": BOTH}),
+    *(Fault("HAP113", {"haproxy": SQL.format("  <--", *broken), "my.cnf": LIMITED},
+            {"haproxy": SQL.format("", *right), "my.cnf": LIMITED})
+      for broken, right in ((("", ""), (" maxconn 250\n", "")),
+                            ((" maxconn 400\n", ""), ("", "maxconn 290")))),
+    Fault("HAP113",
+          {"haproxy": "listen c  <--\n bind :11211\n maxconn 900\n server a 10.0.0.1:11211 check\n",
+           "memcached": "-c 512\n"},
+          {"haproxy": "listen c\n bind :11211\n maxconn 500\n server a 10.0.0.1:11211 check\n",
+           "memcached": "-c 512\n"}),
+    *(Fault("HAP114", {"haproxy": f"{API}{broken}  <--\n server a 10.0.0.1:5000 check\n"},
+            {"haproxy": f"{API}{right}\n server a 10.0.0.1:5000 check\n"}) for broken, right in (
+        (" option httpchk GET /v3 HTTP/1.1", r" option httpchk GET /v3 HTTP/1.1\r\nHost:\ a"),
+        (" option httpchk HEAD /host HTTP/1.1",
+         " option httpchk GET / HTTP/1.1\n http-check send hdr Host a"),
+        (" option httpchk\n http-check send ver HTTP/1.1", " option httpchk GET /v3 HTTP/1.0"))),
 )

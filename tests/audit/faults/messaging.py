@@ -64,6 +64,7 @@ FAULTS = (
           {"rabbitmq": "vm_memory_high_watermark.relative = 0.6\ndisk_free_limit.absolute = 2GB\n"}),
     Fault("RMQ008", {"rabbitmq": "<--\nheartbeat = 60\n"},
           {"rabbitmq": "disk_free_limit.relative = 1.0\n"}),
+    Fault("RMQ010", {"rabbitmq": "heartbeat = 61  <--\n"}, {"rabbitmq": "heartbeat = 10\n"}),
     Fault("RMQ010",
           {"rabbitmq": "heartbeat = 0  <--\nnet_ticktime = 60\n",
            "ctl2 rabbitmq": "net_ticktime = 30  <--\n"},

@@ -10,8 +10,8 @@ from functools import lru_cache
 from fournines.artifacts.cib_reading import seconds_of
 from fournines.audit.change import new_value
 from fournines.audit.cloud import Cloud
-from fournines.audit.dependencies.machines import endpoints_in, machines
-from fournines.audit.dependencies.rows import Peers, Row, Shared, Unique, Unsafe, Wait
+from fournines.audit.dependencies.machines import EVERYWHERE, endpoints_in, machines
+from fournines.audit.dependencies.rows import Peers, Range, Row, Shared, Unique, Unsafe, Wait
 from fournines.audit.dependencies.settings import Key, Setting, settings
 from fournines.audit.dependencies.table import OFF, ON, PEERS, TABLE
 from fournines.audit.rule import Hit, Hits
@@ -54,6 +54,8 @@ def _check(cloud: Cloud, row: Row) -> Hits:
             yield from _equal(cloud, row)
         case Wait():
             yield from _too_short(cloud, row)
+        case Range():
+            yield from _outside(cloud, row)
         case Unsafe():
             yield from _unsafe(cloud, row)
 
@@ -149,9 +151,11 @@ def small_clusters(cloud: Cloud, key: Key) -> Hits:
 
 def misdirected(cloud: Cloud) -> Hits:
     """Does each listed address run that service?"""
-    for found in _lists(cloud).values():
-        for setting, service, listed in found:
+    for row, lists in _lists(cloud).items():
+        for setting, service, listed in lists:
             yield from _absent(cloud, setting.at, _named(setting), service, listed)
+            if row.bound_at:
+                yield from _none_bound(cloud, setting, listed, row.bound_at)
             for each in listed:
                 if (other := _PORTS.get(each.port or 0, service)) != service and service in _PORTS.values():
                     yield Hit(setting.at, f"{_named(setting)} uses port {each.port}, which is for {other}",
@@ -161,6 +165,15 @@ def misdirected(cloud: Cloud) -> Hits:
             if not machines(cloud).is_balanced(server.address, server.port, balancer.node):
                 yield from _absent(cloud, server.at, proxy.name, service,
                                    [Endpoint(server.address, server.port)])
+
+
+def _none_bound(cloud: Cloud, setting: Setting, listed: list[Endpoint], bound_at: Key) -> Hits:
+    """Does a list name none of the addresses that the servers bind?"""
+    bound = {server.value for server in settings(cloud, bound_at) if not is_loopback(server.value)}
+    named = {endpoint.host for endpoint in listed}
+    if bound and not bound & (named | EVERYWHERE) and are_addresses((*bound, *named)):
+        yield Hit(setting.at, f"{_named(setting)} has no address that is a server's {bound_at.name}: "
+                              f"{', '.join(sorted(bound))}")
 
 
 def _absent(cloud: Cloud, at: Place, client: str, service: str, listed: list[Endpoint]) -> Hits:
@@ -184,9 +197,9 @@ def _absent(cloud: Cloud, at: Place, client: str, service: str, listed: list[End
         elif there or node in members or service in HTTP_APIS:
             continue   # an API under a web server binds no port in its own file
         elif node in cloud.hosts and len(running.keys() & cloud.hosts) > 1:
-            yield Hit(at, f"{client} names {each.host}, but unlike {min(running)}, {node} has no "
-                          "configuration "
-                          f"of {running[min(running)][0].what.partition(' (')[0]}", Severity.WARNING)
+            other = min(running)
+            yield Hit(at, f"{client} names {each.host}, but unlike {other}, {node} has no configuration "
+                          f"of {running[other][0].program}", Severity.WARNING)
         elif members and members < named:
             yield Hit(at, f"{client} names {each.host}, which is not a member of the cluster",
                       Severity.WARNING)
@@ -273,6 +286,14 @@ def _timed(found: list[Setting], key: Key) -> list[tuple[float, Setting]]:
 
 def _shown(seconds: float, setting: Setting) -> str:
     return f"{seconds:g} s{' by default' if setting.is_default else ''}"
+
+
+def _outside(cloud: Cloud, row: Range) -> Hits:
+    for setting in _applying(cloud, row):
+        if re.fullmatch(r"[0-9]{1,9}", setting.value) and not row.least <= int(setting.value) <= row.most:
+            nearest = row.most if int(setting.value) > row.most else row.least
+            yield Hit(setting.at, f"{_named(setting)} is {setting.value}: {row.outside}",
+                      change=new_value(setting.name, setting.value, f"{nearest:g}"))
 
 
 def _unsafe(cloud: Cloud, row: Unsafe) -> Hits:

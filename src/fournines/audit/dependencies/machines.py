@@ -53,10 +53,17 @@ class Listener:
 
     node: str
     service: str
-    what: str
+    program: str
     address: str | None
     port: int
     at: Place
+    unset: str = ""
+    """The option for want of which it binds all addresses."""
+
+    @property
+    def what(self) -> str:
+        """The program, for messages."""
+        return f"{self.program} (no {self.unset})" if self.unset else self.program
 
 
 _BOUND = {
@@ -83,14 +90,14 @@ def listeners(cloud: Cloud) -> Iterator[Listener]:
         if bound is not None:
             yield Listener(server.node, "mysql", "the database", _one(bound.value), taken, bound.at)
         elif server.whole and server.options:
-            yield Listener(server.node, "mysql", "the database (no bind_address)", None, taken, server.at)
+            yield Listener(server.node, "mysql", "the database", None, taken, server.at, "bind_address")
     for broker in brokers(cloud):
         for setting in (*broker.starting("listeners.tcp"), *broker.starting("listeners.ssl")):
             address, _, text = setting.value.rpartition(":")
             if _port(text):
                 yield Listener(broker.node, "amqp", "the broker", _one(address), _port(text), setting.at)
         if not broker.starting("listeners.tcp") and broker.settings:
-            yield Listener(broker.node, "amqp", "the broker (no listeners.tcp)", None, 5672, broker.at)
+            yield Listener(broker.node, "amqp", "the broker", None, 5672, broker.at, "listeners.tcp")
     for node, listener, at in proxysql_listeners(cloud):
         yield Listener(node, "proxy", "ProxySQL", _one(listener.host), listener.port or 0, at)
     for cache in caches(cloud):

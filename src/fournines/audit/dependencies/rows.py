@@ -32,6 +32,8 @@ class Peers(Row):
     """Empty if the scheme of the URL tells it."""
     is_list: bool = False
     """Whether clients are meant to list all servers, rather than use a VIP."""
+    bound_at: Key | None = None
+    """The option with the address that each server binds, if clients must name exactly that."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -63,6 +65,16 @@ class Wait(Row):
     """The factor that ``--fix`` uses, if it may change the wait."""
     scope: Literal["file", "node", "cloud"] = "file"
     """Where the other wait is set. ``node`` falls back on the other nodes."""
+
+
+@dataclass(frozen=True, eq=False)
+class Range(Row):
+    """A number that must be in the range that the rule's advice gives."""
+
+    least: float
+    most: float
+    outside: str
+    """What happens with another value."""
 
 
 @dataclass(frozen=True, eq=False)

@@ -6,7 +6,7 @@ settings.py, Ceph's configuration reference, etcd's embed/config.go, ovn-ctl, sb
 
 from __future__ import annotations
 
-from fournines.audit.dependencies.rows import Peers, Row, Shared, Unique, Unsafe, Wait
+from fournines.audit.dependencies.rows import Peers, Range, Row, Shared, Unique, Unsafe, Wait
 from fournines.audit.dependencies.settings import OPENSTACK, Key
 from fournines.findings import Severity
 
@@ -56,7 +56,8 @@ PEERS = (
     Peers("DEP001", _COORDINATION),
     Peers("DEP001", Key(OPENSTACK, "cache", "redis_sentinels"), "sentinel", is_list=True),
     Peers("DEP001", Key("octavia", "health_manager", "controller_ip_port_list"), "octavia", is_list=True,
-          fix="list every health manager: when the only one fails, all load balancers are rebuilt"),
+          fix="list every health manager: when the only one fails, all load balancers are rebuilt",
+          bound_at=Key("octavia", "health_manager", "bind_ip")),
     Peers("DEP001", Key("octavia", "task_flow", "jobboard_backend_hosts"), "jobboard"),
     *(Peers("DEP001", key, "memcached", severity=WARNING, fix="list all memcached servers")
       for key in (Key(f"{OPENSTACK} swift", "", "memcached_servers"),
@@ -157,6 +158,11 @@ WAITS = (
           ("mon_osd_report_timeout", "900", "osd_beacon_report_interval", "300"))),
 )
 
+RANGES = (
+    Range("RMQ010", Key("rabbitmq", "", "heartbeat rabbit.heartbeat"), 0, 60,
+          "dead connections stay open for that many seconds"),
+)
+
 UNSAFE = (
     Unsafe("MEM004", _CACHE_BACKEND, r"dogpile\.cache\.pymemcache", "has no retry client",
            when=(_CACHE_ON, (Key(OPENSTACK, "cache", "enable_retry_client", "false"), OFF),
@@ -217,4 +223,4 @@ UNSAFE = (
            fix="set SBD_PACEMAKER=yes, or use three disks"),
 )
 
-TABLE: tuple[Row, ...] = (*PEERS, *IDENTITIES, *WAITS, *UNSAFE)
+TABLE: tuple[Row, ...] = (*PEERS, *IDENTITIES, *WAITS, *RANGES, *UNSAFE)

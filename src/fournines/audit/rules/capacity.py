@@ -2,9 +2,14 @@
 
 from __future__ import annotations
 
+import re
+
 from fournines.audit.cloud import Cloud
 from fournines.audit.rule import Effect, Hit, Hits, rule
+from fournines.audit.rules.haproxy_servers import CLUSTERCHECK_PORT
 from fournines.audit.systems.galera import Server, servers
+from fournines.audit.systems.haproxy import Balancer, Proxy, Setting, balanced
+from fournines.audit.systems.hosts import caches
 from fournines.audit.systems.services import Daemon, databases_of, services
 from fournines.findings import Place, Severity
 
@@ -47,3 +52,54 @@ def _connections(service: Daemon, *, overflowing: bool = True) -> int:
     overflow = service.number("database", "max_overflow", DEFAULT_OVERFLOW) if overflowing else 0
     processes = sum(service.number(option.section, option.name, 1) for option in service.named(*_WORKERS))
     return int(max(1, processes) * (max(0, pool) + max(0, overflow)))
+
+
+@rule("HAP113", Severity.WARNING, Effect.OUTAGE, "HAProxy admits more connections than the server behind it",
+      consequence="Clients can use up the server's connections and lock out the health check. The server is "
+                  "marked down, and its clients then do the same to the next one.",
+      fix="set maxconn on the servers below their own limit, or raise that limit",
+      source="HAProxy configuration manual, maxconn; MariaDB Knowledge Base, max_connections")
+def admits_too_many(cloud: Cloud) -> Hits:
+    for balancer, proxy in balanced(cloud):
+        name, limits = _limits_behind(cloud, balancer.service(proxy))
+        admitted = _admitted(balancer, proxy)
+        if limits and admitted is not None and admitted > max(limits):
+            yield Hit(proxy.at, f"{proxy.name} admits {admitted} connections (maxconn), and {name} is "
+                                f"{max(limits)}", None if _may_be_locked_out(proxy) else Severity.INFO)
+
+
+def _limits_behind(cloud: Cloud, service: str) -> tuple[str, list[int]]:
+    """The name of the service's connection limit, and its known values."""
+    if service == "mysql":
+        limits = [_limit(server)[0] for server in servers(cloud) if server.options]
+        return "the database's max_connections", [limit for limit in limits if limit is not None]
+    if service == "memcached":
+        values = [value for cache in caches(cloud) for value, _ in cache.values("c")[-1:]]
+        return "memcached's -c", [limit for limit in map(_number, values) if limit]
+    return "", []
+
+
+def _admitted(balancer: Balancer, proxy: Proxy) -> int | None:
+    """The most connections that one server can get, or None if the files set no limit."""
+    def maxconn(setting: Setting | None) -> int | None:
+        return _number(setting.words[-1]) if setting else None
+
+    limits = [maxconn(balancer.globals.last("maxconn"))]
+    of_fronts = [maxconn(front.setting("maxconn")) for front in balancer.fronts(proxy)]
+    if all(of_fronts):
+        limits.append(sum(filter(None, of_fronts)))
+    of_servers = [_number(server.options.get("maxconn", "")) for server in proxy.servers]
+    if all(of_servers):
+        limits.append(max(filter(None, of_servers), default=None))
+    return min(filter(None, limits), default=None)
+
+
+def _may_be_locked_out(proxy: Proxy) -> bool:
+    """Whether each check needs a new connection to the service. An unknown agent may keep one open."""
+    return proxy.health_check is not None and any(
+        server.checked and server.options.get("port") in (None, str(server.port), CLUSTERCHECK_PORT)
+        for server in proxy.servers)
+
+
+def _number(text: str) -> int | None:
+    return int(text) if re.fullmatch("[0-9]{1,9}", text) else None

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 from fournines.audit.cloud import Cloud
 from fournines.audit.rule import Effect, Hit, Hits, rule
 from fournines.audit.systems.galera import Server, servers
@@ -9,6 +11,7 @@ from fournines.audit.systems.haproxy import balanced
 from fournines.findings import Severity
 
 MANUAL = "HAProxy configuration manual"
+_HOST_HEADER = re.compile(r"hdr host |host:", re.IGNORECASE)   # the second is appended to the version
 
 
 def _never_blocks(server: Server) -> bool:
@@ -49,3 +52,22 @@ def no_proxy_header(cloud: Cloud) -> Hits:
                     and not {"check-send-proxy", "addr"} & server.options.keys()):
                 yield Hit(server.at, f"server {server.name} of {proxy.name} is checked on its traffic port "
                                      "without the header")
+
+
+@rule("HAP114", Severity.WARNING, Effect.OUTAGE, "An HTTP/1.1 health check without a Host header",
+      consequence="HTTP/1.1 requires the header. Apache, nginx and other conforming servers answer 400, so "
+                  "every server is marked down.",
+      fix="add http-check send hdr Host NAME, or check with HTTP/1.0",
+      source=f"{MANUAL}, option httpchk; RFC 9112, section 3.2")
+def no_host_header(cloud: Cloud) -> Hits:
+    for balancer, proxy in balanced(cloud):
+        check, is_checked = proxy.health_check, any(server.checked for server in proxy.servers)
+        if check is None or check.words[1] != "httpchk" or not is_checked:
+            continue
+        if balancer.service(proxy) == "mysql":   # agents such as clustercheck do not read the request
+            continue
+        lines = [line for line in (check, proxy.setting("http-check", "send")) if line is not None]
+        version = next((line for line in lines if " HTTP/1.1" in " ".join(line.words)), None)
+        request = " ".join(word for line in lines for word in line.words)
+        if version is not None and not _HOST_HEADER.search(request):
+            yield Hit(version.at, f"the check of {proxy.name} uses HTTP/1.1 and sends no Host header")

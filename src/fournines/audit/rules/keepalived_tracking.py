@@ -97,8 +97,11 @@ def single_failure(cloud: Cloud) -> Hits:
     for router in routers(cloud):
         for instance in router.instances:
             for script, _ in _scripts(router, instance):
-                if script.setting("fall") is None:
+                fall = script.setting("fall")
+                if fall is None:
                     yield Hit(script.at, f"vrrp_script {script.name} has no fall, and the default is 1")
+                elif fall.words[1:] == ("1",):
+                    yield Hit(script.at, f"vrrp_script {script.name} has fall 1")
 
 
 @rule("KAD109", Severity.ERROR, Effect.OUTAGE, "A weighted script on a member of a sync group",

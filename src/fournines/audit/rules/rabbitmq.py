@@ -8,6 +8,7 @@ from difflib import get_close_matches
 from fournines.artifacts.rabbitmq import Policy
 from fournines.audit.change import Below, Swap, new_value
 from fournines.audit.cloud import Cloud
+from fournines.audit.dependencies.checks import unmet
 from fournines.audit.rule import Effect, Hit, Hits, rule
 from fournines.audit.systems.rabbitmq import Broker, Setting, brokers
 from fournines.audit.systems.scripts import commands
@@ -205,6 +206,7 @@ def heartbeats(cloud: Cloud) -> Hits:
             first = first or (broker, tick)
             if tick.value != first[1].value:
                 yield Hit(tick.at, f"net_ticktime is {tick.value}, and {first[1].value} on {first[0].node}")
+    yield from unmet(cloud, "RMQ010")
 
 
 _KNOWN = frozenset((
