@@ -2,6 +2,20 @@
 rule_files: [alerts.yml]
 evaluation_interval: 1m
 tests:
+  - name: A volume is stuck
+    interval: 1m
+    input_series:
+      - series: 'fournines_stuck_resource_seconds{cluster="demo",kind="volume",id="v1",project="p1",status="deleting"}'
+        values: 900+60x9
+    alert_rule_test:
+      - alertname: FourninesResourceStuck
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {cluster: demo, kind: volume, id: v1, project: p1, status: deleting, severity: warning}
+            exp_annotations:
+              summary: "demo: volume v1 is stuck in deleting"
+              description: Its project is p1, and its host unknown. Run fournines repair --dry-run.
+
   - name: Keystone fails from minute 1, so Glance cannot be tested
     interval: 1m
     input_series:

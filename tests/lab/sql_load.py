@@ -35,7 +35,7 @@ class SqlLoad:
     def __enter__(self) -> Self:
         with self._connected(TABLE_S) as connection, connection.cursor() as cursor:
             cursor.execute(f"CREATE TABLE IF NOT EXISTS {TABLE} (value INT PRIMARY KEY) ENGINE=InnoDB")
-            cursor.execute(f"SELECT COALESCE(MAX(value), 0) FROM {TABLE}")   # noqa: S608
+            cursor.execute(f"SELECT COALESCE(MAX(value), 0) FROM {TABLE}")
             ((self._before,),) = cursor.fetchall()
         self._thread.start()
         return self
@@ -48,7 +48,7 @@ class SqlLoad:
     def rows(self) -> set[int]:
         """The table's current rows."""
         with self._connected() as connection, connection.cursor() as cursor:
-            cursor.execute(f"SELECT value FROM {TABLE}")   # noqa: S608 - a constant
+            cursor.execute(f"SELECT value FROM {TABLE}")
             return {int(value) for (value,) in cursor.fetchall()}
 
     def longest_gap_s(self) -> float:
@@ -70,7 +70,7 @@ class SqlLoad:
                 with self._connected() as connection, connection.cursor() as cursor:
                     while not self._stop.wait(PERIOD_S):
                         value += 1
-                        cursor.execute(f"INSERT INTO {TABLE} VALUES (%s)", (value,))   # noqa: S608
+                        cursor.execute(f"INSERT INTO {TABLE} VALUES (%s)", (value,))
                         self.acknowledged.append((value, time.monotonic()))
             except (pymysql.err.Error, OSError):
                 self.failed += 1

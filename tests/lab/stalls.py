@@ -46,7 +46,7 @@ def paused_download(plane):
 def paused_dump(plane):
     """The number of bytes that arrive when the reader of a large result set pauses."""
     with closing(sql(plane)) as connection, connection.cursor(pymysql.cursors.SSCursor) as cursor:
-        cursor.execute(f"SELECT REPEAT('x', 1024) FROM seq_1_to_{SIZE // 1024}")   # noqa: S608 - a constant
+        cursor.execute(f"SELECT REPEAT('x', 1024) FROM seq_1_to_{SIZE // 1024}")
         time.sleep(PAUSE_S)
         return sum(len(text) for (text,) in cursor)
 

@@ -47,7 +47,7 @@ def in_nova(plane: ControlPlane, name: str) -> tuple[str, str, bool]:
 
 
 def providers(plane: ControlPlane, uuid: str) -> list[str]:
-    sql = ("SELECT DISTINCT name FROM placement.resource_providers p JOIN placement.allocations "   # noqa: S608
+    sql = ("SELECT DISTINCT name FROM placement.resource_providers p JOIN placement.allocations "
            f"ON resource_provider_id = p.id WHERE consumer_id = '{uuid}'")
     return [name.partition(".")[0] for name in on(plane.lab, "ctl1", "mariadb", "-Ne", sql).split()]
 

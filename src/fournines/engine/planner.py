@@ -126,7 +126,9 @@ def _planned(blueprint: Blueprint, step: Step, decisions: Sequence[Decision], sn
         if decision.verdict is not DecisionKind.ACT or _is_skipped(blueprint, snapshot, step, node):
             continue
         requests = still_needed(step.do[node], snapshot, node)
-        first = (f"if needed, {step.handover[node].name}",) if node in step.handover else ()
+        first = [step.pause[node].hold.name] if node in step.pause else []
+        if node in step.handover:
+            first.append(f"if needed, {step.handover[node].name}")
         actions.append(Action(
             step.name, node, mask(decision.because),
             (*first, *(mask(request.describe()) for request in requests if not _is_bookkeeping(request))),

@@ -7,12 +7,13 @@ import sys
 from types import SimpleNamespace
 
 import pytest
-from fournines.layers.api.node.stack_guard import MISSED, Engines, State, abandoned
 
 from fournines.errors import ClusterFileError
 from fournines.layers.api import records
-from fournines.layers.api.node import heat_ec2token, stack_guard
+from fournines.layers.api.node import heat_ec2token
 from fournines.layers.api.services import heat
+from fournines.layers.node import heat_stacks
+from fournines.layers.node.heat_stacks import MISSED, Engines, State, abandoned
 
 from .optional import cloud, listener, options
 
@@ -97,8 +98,8 @@ def test_a_stack_is_failed_only_when_no_live_engine_works_in_it(locks, failed):
 @pytest.mark.parametrize(("is_abandoned", "answer"), [(True, "y"), (False, "n")])
 def test_the_question_of_heat_manage_gets_a_fresh_answer(monkeypatch, tmp_path, is_abandoned, answer):
     program = "import sys; print('Warning'); print('Continue ? [y/N]'); open(sys.argv[1], 'w').write(input())"
-    monkeypatch.setattr(stack_guard, "RESET", (sys.executable, "-c", program))
-    outcome = stack_guard.reset(str(tmp_path / "answer"), lambda: is_abandoned)
+    monkeypatch.setattr(heat_stacks, "RESET", (sys.executable, "-c", program))
+    outcome = heat_stacks.reset(str(tmp_path / "answer"), lambda: is_abandoned)
     assert (tmp_path / "answer").read_text() == answer
     assert (outcome == "marked as failed") is is_abandoned
 

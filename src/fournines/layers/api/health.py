@@ -196,17 +196,23 @@ def probes(site: Site) -> tuple[Probe, ...]:
     frontends = (Probe(frontend_probe(each), {node.name: TcpConnect(str(node.management), each.port, 5.0)
                                               for node in nodes}, _is_open)
                  for service in chosen(site.cluster) for each in service.frontends)
-    frontend_pages = (
-        Probe(_page_probe(each), {node.name: HttpGet(f"http://{node.management}:{each.port}{each.check_path}",
-                                                     _PAGE_S) for node in nodes}, parse_status)
-        for service in chosen(site.cluster) for each in service.frontends if each.wsgi)
     own = (probe for service in chosen(site.cluster) for probe in service.probes(site))
     checks = {node.name: records.check_request(site, node) for node in nodes}
-    return (*pages, *others, *frontends, *frontend_pages, *own,
+    return (*pages, *others, *frontends, *_frontend_pages(site), *own,
             Probe(records.FACTS, {node.name: facts for node in nodes},
                   partial(parse_records, later=site.release.later_revisions), costly=True),
             Probe(AGENT_CHECK, checks, _all_served, costly=True),
             Probe(REQUESTS, checks, parse_requests, costly=True))
+
+
+def _frontend_pages(site: Site) -> Iterator[Probe]:
+    for service in chosen(site.cluster):
+        for frontend in service.frontends:
+            if frontend.wsgi or frontend.page:
+                port_and_path = f"{frontend.port}{frontend.page or frontend.check_path}"
+                requests = {node.name: HttpGet(f"http://{node.management}:{port_and_path}", _PAGE_S)
+                            for node in site.cluster.controllers}
+                yield Probe(_page_probe(frontend), requests, parse_status, costly=bool(frontend.page))
 
 
 def healthy(service: ApiService) -> Predicate:
@@ -276,6 +282,11 @@ def _of_service(site: Site, service: ApiService) -> Iterator[Invariant]:
     for unit in () if settings.is_active_passive(site.cluster) else service.daemons:
         yield Invariant(f"{unit} runs on every controller", OnEvery(site.controllers, ready(service, unit)),
                         f"see journalctl -u {unit} on that node; then: fournines apply")
+    for frontend in service.frontends:
+        if frontend.page:
+            yield Invariant(f"{frontend.name} delivers {frontend.page} on every controller",
+                            OnEvery(site.controllers, Fact(_page_probe(frontend), desired=_OK)),
+                            f"see journalctl -u {frontend.unit} on that node")
     for database in service.databases:
         yield Invariant(f"the schema of {database.name} matches the installed version",
                         schema_current(site, service, database), "fournines apply migrates it")

@@ -97,7 +97,7 @@ def _nova_config(site: Site, spec: ComputeSpec, node: Node) -> ini.Document:
             **({"reserved_host_disk_mb": _RESERVED_DISK_MB} if spec.disks == "local" else {}),
             # 15 minutes instead of 3 for a boot volume, which Cinder must convert unless its image is raw.
             "block_device_allocate_retries": 300,
-            # Neutron's hash ring keeps a dead controller's workers for three minutes, and loses their share
+            # Neutron's hash ring keeps a dead controller's workers for 90 s, and loses their share
             # of the events that say that a port is up. OVN connects the port all the same.
             "vif_plugging_is_fatal": False,
             "vif_plugging_timeout": _PORT_EVENT_S,

@@ -145,8 +145,8 @@ SERVICE = ApiService(
     companions=(CONDUCTOR_UNIT, SCHEDULER_UNIT, METADATA_UNIT, CONSOLE_UNIT, SPICE_UNIT),
     adapt=_with_chosen_consoles, records=_zones,
     frontends=(Frontend("nova-metadata", METADATA_UNIT, backends.METADATA_PORT, "/", wsgi=METADATA_WSGI),
-               Frontend("nova-console", CONSOLE_UNIT, backends.CONSOLE_PORT, backends.CONSOLE_PAGE,
-                        public=True),
+               Frontend("nova-console", CONSOLE_UNIT, backends.CONSOLE_PORT, public=True,
+                        page=backends.CONSOLE_PAGE),
                Frontend("nova-spice", SPICE_UNIT, backends.SPICE_PORT, backends.SPICE_PAGE, public=True,
                         client_path="SPICE console page")),
     databases=(

@@ -91,6 +91,8 @@ class Frontend:
     """Its entry in the catalog, under its ``name``."""
     client_path: str = ""
     """The name under which drills GET ``check_path`` through the VIP. Empty if they do not."""
+    page: str = ""
+    """A page that users need and only ``verify`` requests, because the server forks for each request."""
 
 
 @dataclass(frozen=True, slots=True)

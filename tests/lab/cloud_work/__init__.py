@@ -1,0 +1,1 @@
+"""Tenants' work on examples/cloud.yaml, through failures and planned work."""

@@ -1,0 +1,34 @@
+"""``apply``, ``node drain`` and ``reboot`` fail no job. With ``-s``, each prints its drill."""
+
+from __future__ import annotations
+
+import pytest
+
+from fournines.drills.checkers.jobs import ALL_SUCCEED
+from lab.cloud_work.tenant import during, job_verdicts
+from lab.controlplane import ControlPlane
+
+pytestmark = pytest.mark.on_lab("cloud", area="cloud-planned")
+OPTIONS = ("config:\n  cinder: {DEFAULT: {osapi_max_limit: 900}}\n"
+           "  nova: {DEFAULT: {instance_usage_audit_period: day}}\n")
+
+
+def fails_no_job(plane: ControlPlane, *commands: str) -> None:
+    """The drill's own check says whether the commands succeeded."""
+    verdicts = job_verdicts(plane, *during(*commands))
+    assert ALL_SUCCEED in verdicts
+    assert [verdict for question, verdict in verdicts.items()
+            if verdict["truth"] == "false" and "recovers within" not in question] == []
+
+
+def test_an_apply_that_restarts_cinder_and_nova(plane: ControlPlane) -> None:
+    plane.file.write_text(plane.file.read_text() + OPTIONS)
+    fails_no_job(plane, "fournines apply")
+
+
+def test_the_drain_of_a_controller(plane: ControlPlane) -> None:
+    fails_no_job(plane, "fournines node drain ctl2", "sleep 60", "fournines node resume ctl2")
+
+
+def test_the_reboot_of_the_cloud(plane: ControlPlane) -> None:
+    fails_no_job(plane, "fournines reboot --yes")
