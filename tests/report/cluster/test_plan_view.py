@@ -91,6 +91,19 @@ wave 2
 """
 
 
+def test_own_scripts_and_long_diffs_are_in_full_only_in_the_details() -> None:
+    diff = "--- a\n+++ a\n" + "\n".join(f"+line {number}" for number in range(20))
+    changes = tuple(FileChange(path, "", diff, rewrites=True)
+                    for path in ("/usr/lib/fournines/a.py", "/usr/lib/fournines/b.py", "/etc/long.cfg"))
+    step = replace(PLAN.steps[0], actions=(replace(action("ctl1"), changes=changes),))
+    screen, out = console()
+    show_plan(screen, replace(PLAN, waves=(Wave((step,)),)), details=True)
+    overview, _, details = out.getvalue().partition("\n\n")
+    assert overview.splitlines()[-3:] == ["    +line 11", "    and 8 more lines (see --details)",
+                                          "  2 scripts of Fournines will be updated: a.py, b.py"]
+    assert details.count("+line 19") == 3
+
+
 def test_a_restart_whose_precondition_fails_is_named_without_the_details() -> None:
     waiting = replace(action("ctl1"), words=Words("", unmet="on ctl2: database state is Joiner"))
     step = replace(PLAN.steps[0], actions=(waiting,), interruptions=(Interruption("restart", "mariadb"),))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
-from posixpath import dirname
+from posixpath import basename, dirname
 
 from rich.console import Console
 from rich.text import Text
@@ -16,6 +16,8 @@ from fournines.report.console import BAD, DOUBTFUL, GOOD, QUIET, STRONG, count, 
 
 _DIFF_STYLES = {"+": GOOD, "-": BAD, "@": "cyan"}
 _NAMED_FILES = 5
+_DIFF_LINES = 12
+_OWN_SCRIPTS = ("/usr/lib/fournines/", "/usr/lib/ocf/")
 
 
 @dataclass(slots=True)
@@ -80,9 +82,12 @@ def _changes(plan: Plan) -> Iterator[tuple[int, Text]]:
     options: dict[tuple[str, OptionChange], _Places] = {}
     diffs: dict[tuple[str, ...], _Places] = {}
     others: dict[str, _Places] = {}
+    scripts = _Places()
     for action in plan.actions:
         for change in action.changes:
-            if change.options and not change.unmanaged:
+            if change.rewrites and change.path.startswith(_OWN_SCRIPTS):
+                scripts.add(change.path, action.node)
+            elif change.options and not change.unmanaged:
                 folder = dirname(change.path)   # a service's files share it
                 for option in change.options:
                     options.setdefault((folder, option), _Places()).add(change.path, action.node)
@@ -96,12 +101,22 @@ def _changes(plan: Plan) -> Iterator[tuple[int, Text]]:
     for (_, option), places in options.items():
         under.setdefault(places.heading(order), []).append(option_line(option))
     for changed, places in diffs.items():
-        under.setdefault(places.heading(order), []).extend(map(diff_line, changed))
+        under.setdefault(places.heading(order), []).extend(_shortened(changed))
     for heading, lines in under.items():
         yield 2, line(heading)
         yield from ((4, text) for text in lines)
     for words, places in others.items():
         yield 2, line(places.heading(order), (f": {words}", QUIET))
+    if scripts.paths:
+        yield 2, line(f"{count(len(scripts.paths), 'script')} of Fournines will be updated: ",
+                      (", ".join(map(basename, scripts.paths)), QUIET))
+
+
+def _shortened(changed: Sequence[str]) -> list[Text]:
+    lines = [diff_line(text) for text in changed[:_DIFF_LINES]]
+    if left_out := len(changed) - len(lines):
+        lines.append(line((f"and {count(left_out, 'more line')} (see --details)", QUIET)))
+    return lines
 
 
 def _in_words(change: FileChange) -> str:
