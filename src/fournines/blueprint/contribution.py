@@ -95,6 +95,7 @@ class RbdClient:
     group: str
     """The Unix group that may read the keyring."""
     read_only_pools: tuple[str, ...] = ()
+    """Pools that it only reads."""
 
     @property
     def keyring(self) -> str:

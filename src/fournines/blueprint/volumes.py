@@ -82,6 +82,7 @@ class MirroredVolume:
 
     ``name`` is the DRBD resource, ``minor`` its device number and ``port`` its TCP port. ``disk`` is the
     backing device, with the same path and size on both nodes. ``mount`` is the mount point.
+    ``filesystem`` is the type of its file system.
     ``existing_data`` names the node whose disk already has the file system to keep: it is copied over the
     other node's disk, which must be blank.
     """
@@ -142,6 +143,7 @@ class MirroredVolume:
 class SharedVolume:
     """A volume on a disk that every node reaches, such as a LUN of a storage array.
 
+    ``name`` is how other layers refer to it. ``filesystem`` is the type of its file system.
     ``disk`` is its device, with the same persistent name on every node, such as
     /dev/disk/by-id/wwn-0x5000c500a0b1c2d3 or /dev/mapper/NAME. ``mount`` is the mount point.
     ``uuid`` is the UUID of an existing file system to adopt. Without it the disk must be blank at first.

@@ -31,6 +31,7 @@ _RETIRED = disruptive("its API and daemons stop, and it leaves the catalog. Its 
 class ApiSpec(ApiSettings):
     """The OpenStack services.
 
+    services: the services to deploy. keystone is required.
     pattern: active-active runs each service on every controller, behind the load balancer. active-passive
     lets Pacemaker run all of them on one controller, together with their VIP.
     vip: the name of that VIP, for active-passive. The default is the VIP named api, else the service VIP.

@@ -17,6 +17,7 @@ _EXTERNAL = disruptive("floating IPs stop until the new interface works", case=O
 class NetworkSpec:
     """Neutron's network controller: the L2, L3, DHCP and metadata agents, on one node at a time.
 
+    pattern: active-passive, which is the only one.
     host: the host name that they report to Neutron, whichever node they run on.
     external_interface: every node's interface to the external network. Without it there are only tenant
     networks."""
