@@ -53,7 +53,7 @@ def _replaced_options(opened: Opened) -> Iterator[Finding]:
         plain = replace(cluster, config=(), policies={},
                         nodes=tuple(replace(node, config=()) for node in cluster.nodes))
         files = replace(opened, cluster=plain).blueprint_with_placeholders().files
-        yield from map(as_warning, replaced_options(cluster, files))
+        yield from map(as_warning, dict.fromkeys(replaced_options(cluster, files)))
 
 
 def _lost_wheels(opened: Opened) -> Iterator[Finding]:
