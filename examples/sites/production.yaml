@@ -37,11 +37,10 @@ nodes:
   - {name: cmp09.dc1.example.org, roles: [compute], rack: r3, management: 10.10.0.109, tunnel: 10.20.0.109}
   - {name: cmp10.dc1.example.org, roles: [compute], rack: r1, management: 10.10.0.110, tunnel: 10.20.0.110}
   - {name: cmp11.dc1.example.org, roles: [compute], rack: r2, management: 10.10.0.111, tunnel: 10.20.0.111}
-  - name: cmp12.dc1.example.org   # an older host, with other interfaces and dedicated CPUs
+  - {name: cmp12.dc1.example.org, groups: [pinned], rack: r3, management: 10.10.0.112, tunnel: 10.20.0.112}
+groups:
+  pinned:                       # older hosts, with other interfaces and dedicated CPUs
     roles: [compute]
-    rack: r3
-    management: 10.10.0.112
-    tunnel: 10.20.0.112
     interfaces: {management: eno1.10, tunnel: eno1.20, physnet2: eno2}
     config:
       nova:
@@ -75,6 +74,9 @@ config:
   nova:
     DEFAULT: {cpu_allocation_ratio: 4.0, reserved_host_memory_mb: 8192}
     libvirt: {cpu_mode: custom, cpu_models: [Cascadelake-Server-noTSX]}
+    filter_scheduler:           # Nova's defaults, and the filter for dedicated CPUs
+      enabled_filters: [ComputeFilter, ComputeCapabilitiesFilter, ImagePropertiesFilter,
+                        ServerGroupAntiAffinityFilter, ServerGroupAffinityFilter, NUMATopologyFilter]
   neutron:
     quotas: {quota_floatingip: 5}
   cinder:

@@ -81,3 +81,12 @@ def test_every_setting_is_described(described: dict[str, object], specs: Mapping
 def test_layers_are_described_by_the_first_paragraph_of_their_settings(described: dict[str, object]) -> None:
     layers = dict(properties_of(described))
     assert layers["database"]["description"] == "SQL for every service."
+
+
+def test_every_setting_has_a_description() -> None:
+    root = schema(SPECS)
+    sections = {"the file": root, **root["$defs"]}
+    assert not [f"{name} of {title}" for title, section in sections.items()
+                for name, setting in section.get("properties", {}).items() if not setting.get("description")]
+    memory = sections["CacheSpec"]["properties"]["memory_mb"]
+    assert memory["description"] == "The memory limit of each instance."

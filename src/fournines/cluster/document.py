@@ -298,7 +298,7 @@ class _Reading:
 
 def _is_service_option(path: Path) -> bool:
     """These reach a service as they are written, so that version 6.10 does not become 6.1."""
-    return path[:1] == ("config",) or (path[:1] == ("nodes",) and path[2:3] == ("config",))
+    return path[:1] == ("config",) or (path[:1] in (("nodes",), ("groups",)) and path[2:3] == ("config",))
 
 
 def _number(text: str) -> Data:

@@ -17,6 +17,8 @@ from typing import cast
 
 from pydantic import ValidationError
 
+from fournines.cluster.config.combinations import combination_errors
+from fournines.cluster.config.names import structure_errors
 from fournines.cluster.config.policies import read_policies
 from fournines.cluster.config.rules import config_errors
 from fournines.cluster.config.values import options_from
@@ -24,12 +26,14 @@ from fournines.cluster.document import MOST_BYTES, Data, Document, Path, Problem
 from fournines.cluster.draft import Draft, draft_of
 from fournines.cluster.notation import Wrong, one_line, parse_override
 from fournines.cluster.rules import broken_rules
+from fournines.cluster.rules.groups import group_errors, options_of_member, with_group_settings
 from fournines.cluster.rules.interfaces import interface_errors
 from fournines.cluster.rules.tls import tls_errors
 from fournines.cluster.rules.usage import usage_errors
 from fournines.cluster.schema import (
     USUAL_DOMAINS,
     ClusterFile,
+    GroupSection,
     NodeSection,
     ReachSection,
     file_model,
@@ -57,11 +61,13 @@ def load(path: FilePath, specs: Mapping[str, type]) -> Cluster:
     document = read_document(_content(path))
     if document.problems and document.data is None:
         raise _refusal(path, document, document.problems)
-    data = _with_settings(document.data)
+    data = with_group_settings(_with_settings(document.data))
     model, wrong_values = _validated(data, specs)
     if wrong_values:   # only then, because building the schema is slow
         data = respelled(data, schema(specs))
         model, wrong_values = _validated(data, specs)
+    if of_groups := [*(each for each in wrong_values if each.path[:1] == ("groups",)), *group_errors(data)]:
+        raise _refusal(path, document, [*document.problems, *of_groups])   # each member would repeat them
     reported = {problem.path for problem in wrong_values}
     wrong_values += [problem for problem in unwritable_settings(data) if problem.path not in reported]
     draft = draft_of(data, _sound_layers(data, specs, wrong_values))
@@ -76,6 +82,8 @@ def load(path: FilePath, specs: Mapping[str, type]) -> Cluster:
         raise _refusal(path, document, refused)
     policies, unread = read_policies(cluster, model.policies, path.parent)
     if refused := [*interface_errors(cluster), *config_errors(cluster), *wheel_errors(cluster), *unread]:
+        raise _refusal(path, document, refused)
+    if refused := [*structure_errors(cluster), *combination_errors(cluster)]:
         raise _refusal(path, document, refused)
     cluster = replace(cluster, policies=policies)
     try:
@@ -95,7 +103,7 @@ class Version:
 
 def version_of(content: bytes, specs: Mapping[str, type]) -> Version | None:
     """Read a file that was valid when it was applied. None if this version of Fournines cannot."""
-    data = _with_settings(read_document(content).data)
+    data = with_group_settings(_with_settings(read_document(content).data))
     if (model := _validated(data, specs)[0]) is None:
         data = respelled(data, schema(specs))
         model = _validated(data, specs)[0]
@@ -232,14 +240,14 @@ def _cluster(model: ClusterFile, draft: Draft) -> Cluster:
         distro=model.distro or platform_of(model.release).distribution.name,
         recovery=Recovery(model.recovery.recover_within, model.recovery.lose_acknowledged_writes),
         networks=networks, vips=vips,
-        nodes=tuple(_node(section, drafted.addresses)
+        nodes=tuple(_node(section, drafted.addresses, model.groups)
                     for section, drafted in zip(model.nodes, draft.nodes, strict=True)),
         layers=draft.layers, config=options_from(model.config), tls=_tls(model),
         overrides={ALIASES.get(name, name): value for name, value in (model.overrides or {}).items()},
         availability=model.availability.seconds() if model.availability is not None else {},
         drills=DrillRules(model.drills.allow) if model.drills is not None else DrillRules(),
         accepted=model.audit.accept if model.audit is not None else {},
-        wheels=model.wheels.settings() if model.wheels is not None else Wheels())
+        wheels=model.wheels.settings() if model.wheels is not None else Wheels(), groups=tuple(model.groups))
 
 
 def _tls(model: ClusterFile) -> Tls:
@@ -255,13 +263,14 @@ def _tls(model: ClusterFile) -> Tls:
                 for name, own in given.items() if own})
 
 
-def _node(section: NodeSection, addresses: Mapping[str, IPv4Address]) -> Node:
+def _node(section: NodeSection, addresses: Mapping[str, IPv4Address],
+          groups: Mapping[str, GroupSection]) -> Node:
     usual = {kind: getattr(section, kind) for kind in USUAL_DOMAINS}
     domains = {kind: value for kind, value in usual.items() if value is not None} | section.domains
     name, dot, _ = section.name.partition(".")
     return Node(name, addresses, domains, section.arbitrator, _reach(section.reach or ReachSection()),
-                tuple(role for role in ROLES if role in section.roles), options_from(section.config),
-                section.interfaces, section.name if dot else "")
+                tuple(role for role in ROLES if role in section.roles), options_of_member(section, groups),
+                section.interfaces, section.name if dot else "", section.groups)
 
 
 def _reach(section: ReachSection) -> Reach:

@@ -22,18 +22,17 @@ from pydantic import (
     create_model,
     model_validator,
 )
-from pydantic.json_schema import GenerateJsonSchema, JsonSchemaValue
-from pydantic_core.core_schema import DictSchema
 
 from fournines.cluster import notation, platforms
 from fournines.cluster.changes import keys
 from fournines.cluster.changes.impact import HARMLESS, Harmless
 from fournines.cluster.config.values import Config
+from fournines.cluster.json_schema.generator import json_schema
 from fournines.cluster.wheels import WheelsSection
 from fournines.distros import DISTROS, PLATFORMS
 
 DIALECT = "https://json-schema.org/draft/2020-12/schema"
-NEWER_NODE_KEYS = ("roles", "interfaces", "config")
+NEWER_NODE_KEYS = ("roles", "interfaces", "config", "groups")
 USUAL_DOMAINS = ("rack", "power", "switch")
 _AN_ADDRESS: dict[str, Any] = {"type": "string", "pattern": notation.ADDRESS_PATTERN,
                                "description": "The node's address in the network of that name."}
@@ -177,6 +176,26 @@ class NodeSection(Section):
     config: Harmless[Config] = Field(
         default={}, description="Options for this node only. They replace those of the top-level config.",
         examples=[{"nova": {"DEFAULT": {"reserved_host_memory_mb": 8192}}}])
+    groups: Harmless[tuple[Label, ...]] = Field(
+        default=(), examples=[["gpu"]],
+        description="The groups whose settings it has. Their roles add up with its own. For other settings a "
+                    "later group wins, and the node wins over its groups.")
+
+
+class GroupSection(Section):
+    """Settings that several nodes share. Changing one has the effect of changing it on each member."""
+
+    roles: Roles | None = Field(default=None, examples=[["compute"]], description="Roles of its nodes.")
+    interfaces: dict[Label, Interface] = Field(
+        default={}, examples=[{"management": "eno1"}],
+        description="Their interface for a network or provider network.")
+    ceph_devices: tuple[str, ...] | None = Field(
+        default=None, description="Their devices for OSDs, unless node_devices of layer ceph names the node.")
+    swift_devices: tuple[str, ...] | None = Field(
+        default=None, description="Their devices for Swift, unless its node_devices names the node.")
+    config: Config = Field(
+        default={}, description="Options for its nodes. They replace those of the top-level config.",
+        examples=[{"nova": {"DEFAULT": {"cpu_allocation_ratio": 1.0}}}])
 
 
 class DrillsSection(Section):
@@ -313,6 +332,9 @@ class ClusterFile(Section):
     nodes: Annotated[tuple[NodeSection, ...], Field(min_length=1), keys.NODES] = Field(
         description="The machines.",
         examples=[[{"name": "ctl1", "management": "192.168.42.11", "rack": "r1", "power": "pdu-a"}]])
+    groups: Harmless[dict[Label, GroupSection]] = Field(
+        default={}, description="Groups of nodes by name. A node joins them with its own setting groups.",
+        examples=[{"gpu": {"roles": ["compute"], "interfaces": {"management": "eno1"}}}])
     layers: Harmless[Layers]
     tls: Annotated[TlsSection | None, keys.TLS] = None
     overrides: Harmless[dict[str, Override] | None] = Field(
@@ -331,21 +353,6 @@ class ClusterFile(Section):
     drills: Harmless[DrillsSection | None] = None
     audit: Harmless[AuditSection | None] = None
     availability: Harmless[AvailabilitySection | None] = None
-
-
-class _Generator(GenerateJsonSchema):
-    """Omits field titles, which editors would show instead of the description, and refuses keys that do not
-    match their pattern."""
-
-    def field_title_should_be_set(self, schema: object) -> bool:
-        return False
-
-    def sort(self, value: JsonSchemaValue, parent_key: str | None = None) -> JsonSchemaValue:
-        return value   # keep the order of the examples
-
-    def dict_schema(self, schema: DictSchema) -> JsonSchemaValue:
-        described = super().dict_schema(schema)
-        return {**described, "additionalProperties": False} if "patternProperties" in described else described
 
 
 def layers_model(specs: Mapping[str, type]) -> type[Layers]:
@@ -377,7 +384,7 @@ def schema(specs: Mapping[str, type]) -> dict[str, object]:
 
 @cache   # used for every invalid value
 def _described(model: type[ClusterFile]) -> dict[str, object]:
-    return model.model_json_schema(schema_generator=_Generator)
+    return json_schema(model)
 
 
 def _summary(spec: type) -> str | None:

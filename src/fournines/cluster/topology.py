@@ -90,6 +90,8 @@ class ServiceOption:
     section: str
     name: str
     value: OptionValue
+    group: str = ""
+    """The group from which a node has it."""
 
     def __str__(self) -> str:
         return f"[{self.section}] {self.name} of {self.service}"
@@ -113,6 +115,8 @@ class Node:
     """Its own interface names, by network or provider network."""
     fqdn: str = ""
     """Its name with the domain, if the file gives one."""
+    groups: tuple[str, ...] = ()
+    """The groups whose settings it has."""
 
     @property
     def names(self) -> tuple[str, ...]:
@@ -184,6 +188,8 @@ class Cluster:
     policies: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
     """The operator's oslo.policy rules, by service and rule name."""
     wheels: Wheels = Wheels()
+    groups: tuple[str, ...] = ()
+    """The names of the groups of nodes."""
 
     @cached_property
     def platform(self) -> Platform:

@@ -20,6 +20,8 @@ Described: TypeAlias = Mapping[str, object]
 _KIND = re.compile(r"(literal|tuple)\[")   # how pydantic names the members of a union
 _OTHER_SCALARS = ((("int",), "int_type"), (("bool",), "bool_type"))   # the error for str is enough
 
+_OSD_METADATA = re.compile(r"(^|_)(db|wal|journal)s?(_|$)")
+
 _DESIRED = {
     "string_type": "write text",
     "bool_type": "write true or false",
@@ -82,6 +84,8 @@ def problem_of(error: ErrorDetails, data: Data, schema: Described) -> Problem:
         what = (f'there is no layer "{path[-1]}"' if path[:-1] == ("layers",)
                 else f'{thing(path[:-1], data)} has no setting "{path[-1]}"')
         written = str(path[-1])
+        if path[:-1] == ("layers", "ceph") and _OSD_METADATA.search(written):   # devices would be harmful
+            return Problem(path, what, "remove it: an OSD has no separate DB or WAL device", at_key=True)
         return Problem(path, what, proposal(written, known), at_key=True, meant=closest(written, known) or "")
     if kind in _MISSING_SETTING:
         return Problem(path, f"{thing(path[:-1], data)} needs {path[-1]}", f"write {_written(path, schema)}")
@@ -137,7 +141,7 @@ def thing(path: Path, data: Data) -> str:
             return f"node {_node_name(data, index)}"
         case ("nodes", int() as index, "name"):
             return f"name of node number {index + 1}"
-        case ("networks" | "layers" | "overrides" as section, name):
+        case ("networks" | "groups" | "layers" | "overrides" as section, name):
             return f"{section.removesuffix('s')} {name}"
         case ("vips", name):
             return f"VIP {name}"

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import re
 from collections import Counter
+from dataclasses import replace
 from pathlib import Path
 
+from fournines.cluster.config.names import NOVA_FILTERS, REMOVED_FILTERS
 from fournines.cluster.topology import INTERNAL, PUBLIC
 from fournines.inventory.deployment import Deployment, Option
 from fournines.inventory.notes import Topic
@@ -96,6 +98,7 @@ def add_options(outline: Outline, deployment: Deployment, directory: Path) -> No
 
 def _add_option(outline: Outline, deployment: Deployment, service: str, by_host: dict[str, Option]) -> None:
     """If every node of the service has the option, the most common value is the cluster's."""
+    by_host = {host: _without_removed_filters(deployment, option) for host, option in by_host.items()}
     nodes = {index: by_host.get(host.name)
              for index, host in enumerate(deployment.hosts) if host.runs(service)}
     usual = None if None in nodes.values() else Counter(nodes.values()).most_common(1)[0][0]
@@ -104,6 +107,20 @@ def _add_option(outline: Outline, deployment: Deployment, service: str, by_host:
     for index, option in nodes.items():
         if option and option != usual:
             _put_option(outline, ("nodes", index), option)
+
+
+def _without_removed_filters(deployment: Deployment, option: Option) -> Option:
+    """Nova's scheduler stops at a filter that it no longer has. The site's other filters stay."""
+    if option.key != NOVA_FILTERS:
+        return option
+    written = option.value if isinstance(option.value, str) else ",".join(option.value)
+    names = [name.strip() for name in written.split(",")]
+    removed = [name for name in names if name in REMOVED_FILTERS]
+    for name in removed:
+        deployment.note(Topic.OPTIONS, option.place, f"{name}, which Nova no longer has",
+                        REMOVED_FILTERS[name])
+    kept = ",".join(name for name in names if name not in removed)
+    return replace(option, value=kept) if removed else option
 
 
 def _put_option(outline: Outline, above: Key, option: Option) -> None:

@@ -54,6 +54,9 @@ def read_overrides(deployment: Deployment, directory: Path,
             _read_options(deployment, path, service, process, [hosts[parts[1]]], scopes, parts[1])
         elif service in configurable and path.name in ("policy.yaml", "policy.json") and len(parts) == 2:
             deployment.policies[service] = path   # policy.yaml comes last, and wins
+        elif parts[:2] == ("keystone", "domains"):
+            inputs.skip_file(Topic.FEATURES, path, "this domain of Keystone",
+                             "write an LDAP domain under ldap_domains of layer api, not under config")
         elif path.name == "ceph.conf":
             deployment.ceph_config = deployment.ceph_config or path
             deployment.ceph_configs.append(path)

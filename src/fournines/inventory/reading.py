@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -18,6 +19,7 @@ from fournines.findings import Place
 from fournines.inventory.variables import Tagged, Variable
 
 MAX_BYTES, MAX_FILES = 4 << 20, 10_000
+_COMMENT = re.compile(rb"(?m)^[ \t]*[#;].*")   # Ansible accepts any encoding there
 YAML_SUFFIXES = (".yml", ".yaml", ".json")
 
 
@@ -57,10 +59,12 @@ def read_text(path: Path) -> str:
         raise FourninesError(f"{path} is larger than {MAX_BYTES >> 20} MiB", hint="check the path")
     if content.startswith(b"$ANSIBLE_VAULT"):
         raise Encrypted(f"{path} is encrypted", hint="work on a copy, after ansible-vault decrypt")
+    content = _COMMENT.sub(lambda comment: comment[0].decode(errors="replace").encode(), content)
     try:
         return content.decode("utf-8-sig")
-    except UnicodeDecodeError:
-        raise FourninesError(f"{path} is not UTF-8 text", hint="check the path") from None
+    except UnicodeDecodeError as problem:
+        line = content.count(b"\n", 0, problem.start) + 1
+        raise FourninesError(f"{path} is not UTF-8 text", hint=f"save it as UTF-8; see line {line}") from None
 
 
 def read_variables(path: Path) -> dict[str, Variable]:

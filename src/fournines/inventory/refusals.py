@@ -10,6 +10,8 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
+from fournines.cluster.config.combinations import combination_errors
+from fournines.cluster.config.names import name_warnings, structure_errors
 from fournines.cluster.config.policies import read_policies
 from fournines.cluster.config.rules import config_errors
 from fournines.cluster.config.types import value_warnings
@@ -42,7 +44,8 @@ def refused_settings(outline: Outline, directory: Path) -> list[Problem]:
                       {"api": ApiSpec(tuple(settings["layers"]["api"]["services"]), notifications=True),
                        "loadbalancer": None}, tls=Tls(own=certificates),
                       config=tuple(_options(settings, (), problems)))
-    return [*problems, *config_errors(cluster), *value_warnings(cluster), *own.errors(cluster, directory),
+    return [*problems, *config_errors(cluster), *value_warnings(cluster), *structure_errors(cluster),
+            *combination_errors(cluster), *name_warnings(cluster), *own.errors(cluster, directory),
             *read_policies(cluster, settings.get("policies", {}), directory)[1]]
 
 

@@ -29,12 +29,13 @@ def services_of(cluster: Cluster) -> tuple[str, ...]:
 
 
 def placed(cluster: Cluster) -> Iterator[tuple[Path, Node | None, ServiceOption]]:
-    """Each option with its path in the file, and its node if it is a node's own."""
+    """Each option with its path in the file, and its node if it is a node's own or a group's."""
     for option in cluster.config:
         yield ("config", option.service, option.section, option.name), None, option
     for index, node in enumerate(cluster.nodes):
         for option in node.config:
-            yield ("nodes", index, "config", option.service, option.section, option.name), node, option
+            owner: Path = ("groups", option.group) if option.group else ("nodes", index)
+            yield (*owner, "config", option.service, option.section, option.name), node, option
 
 
 def config_errors(cluster: Cluster) -> Iterator[Problem]:

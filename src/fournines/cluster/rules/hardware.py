@@ -5,12 +5,13 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 from difflib import get_close_matches
+from itertools import permutations
 from typing import Any
 
 from fournines.cluster.document import Path, Problem
 from fournines.cluster.fencing_speed import WATCHDOG
 from fournines.cluster.notation import one_line
-from fournines.cluster.topology import Cluster
+from fournines.cluster.topology import STORAGE, Cluster
 
 # Named in the order of discovery, by the kernel or by multipath's user_friendly_names.
 _UNSTABLE_DISK = re.compile(r"/dev/((sd|vd|xvd|hd)[a-z]+\d*|nvme\d+n\d+(p\d+)?|dm-\d+"
@@ -27,6 +28,7 @@ def hardware_risks(cluster: Cluster) -> Iterator[Problem]:
                                  for name, value in group.items()
                                  for problem in _parameter(device.agent, name, str(value), path))
     yield from _unstable_disks(cluster)
+    yield from _partitions_of_listed_disks(cluster)
 
 
 def _unknown_agent(cluster: Cluster, agent: str, path: Path) -> Iterator[Problem]:
@@ -62,3 +64,25 @@ def _unstable_disks(cluster: Cluster) -> Iterator[Problem]:
                               f"{volume.disk} of volume {volume.name} can be another disk {when}",
                               "write a stable name, such as /dev/disk/by-id/wwn-..." if layer == "san"
                               else "write a stable name, such as a logical volume: /dev/VG/NAME")
+
+
+def _partitions_of_listed_disks(cluster: Cluster) -> Iterator[Problem]:
+    for node in cluster.with_role(STORAGE):
+        layer_of: dict[str, str] = {}
+        for layer in ("ceph", "swift"):
+            if layer in cluster.layers:
+                settings: Any = cluster.layers[layer]
+                layer_of |= dict.fromkeys(settings.node_devices.get(node.name, settings.devices), layer)
+        for disk, device in permutations(layer_of, 2):
+            if _is_partition(device, disk):
+                yield Problem(("layers", layer_of[device]), f"{device} is a partition of {disk}, and both "
+                              "are listed as devices", "list either the whole disk or its partitions")
+
+
+def _is_partition(device: str, disk: str) -> bool:
+    """As the kernel names partitions, or as udev does in /dev/disk."""
+    if disk.startswith(("/dev/disk/", "/dev/mapper/")):
+        suffix = r"-part\d+"
+    else:
+        suffix = r"p\d+" if disk[-1].isdigit() else r"\d+"
+    return re.fullmatch(re.escape(disk) + suffix, device) is not None

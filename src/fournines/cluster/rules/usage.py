@@ -11,6 +11,8 @@ from dataclasses import fields, is_dataclass
 from pathlib import PurePosixPath
 from typing import Any
 
+from fournines.cluster.config.combinations import missing_filters
+from fournines.cluster.config.names import name_warnings
 from fournines.cluster.config.recovery import config_warnings
 from fournines.cluster.config.rules import options_of_pins
 from fournines.cluster.config.types import value_warnings
@@ -18,6 +20,7 @@ from fournines.cluster.document import Problem, setting_name
 from fournines.cluster.rules.capacity import capacity_risks
 from fournines.cluster.rules.failure_domains import similar_domains
 from fournines.cluster.rules.firewall import firewall_errors, firewall_warnings
+from fournines.cluster.rules.groups import empty_groups
 from fournines.cluster.rules.hardware import hardware_risks
 from fournines.cluster.rules.interfaces import bridged_logins
 from fournines.cluster.rules.membership import BMC_AGENT
@@ -46,12 +49,13 @@ def usage_errors(cluster: Cluster) -> list[Problem]:
 
 def usage_warnings(cluster: Cluster) -> Iterator[Finding]:
     """The problems that are only reported."""
-    for problem in (*_mistakes(cluster), *_unused_networks(cluster), *incomplete_services(cluster),
-                    *firewall_warnings(cluster), *similar_domains(cluster), *system_risks(cluster),
-                    *hardware_risks(cluster), *config_warnings(cluster), *value_warnings(cluster),
-                    *capacity_risks(cluster), *bridged_logins(cluster), *wheel_warnings(cluster),
-                    *options_of_pins(cluster)):
-        yield as_warning(problem)
+    problems = (*_mistakes(cluster), *_unused_networks(cluster), *incomplete_services(cluster),
+                *firewall_warnings(cluster), *similar_domains(cluster), *system_risks(cluster),
+                *hardware_risks(cluster), *config_warnings(cluster), *value_warnings(cluster),
+                *capacity_risks(cluster), *bridged_logins(cluster), *wheel_warnings(cluster),
+                *options_of_pins(cluster), *name_warnings(cluster), *missing_filters(cluster),
+                *empty_groups(cluster))
+    return map(as_warning, dict.fromkeys(problems))   # the members of a group have the same ones
 
 
 def as_warning(problem: Problem) -> Finding:
@@ -151,10 +155,13 @@ def _unused_fqdns(cluster: Cluster) -> Iterator[Problem]:
 
 def _unused_networks(cluster: Cluster) -> Iterator[Problem]:
     """A misnamed replication network would silently leave that traffic on management."""
-    used = {"management", *(vip.network for vip in cluster.vips.values())}
+    used = {"management", "replication", *(vip.network for vip in cluster.vips.values())}
     used |= {getattr(settings, name) for settings in cluster.layers.values()
              for name in dir(settings) if name.endswith("network")}
-    for name in cluster.networks if "replication" not in cluster.networks else ():
-        if name not in used:
+    for name in (name for name in cluster.networks if name not in used):
+        if "replication" in cluster.networks:
+            yield Problem(("networks", name), f"no layer or VIP uses network {name}, so it carries nothing",
+                          "remove it; services and Ceph's clients use management")
+        else:
             yield Problem(("networks", name), f"no layer or VIP uses network {name}, and replication runs "
                           "over management", "name it replication if it is meant for that")
