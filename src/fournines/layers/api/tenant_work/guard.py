@@ -13,6 +13,7 @@ from fournines.blueprint.requests import Run
 from fournines.blueprint.steps import Gate, Service
 from fournines.blueprint.unit_active import active
 from fournines.cluster.topology import Cluster, Node
+from fournines.findings import Severity
 from fournines.layers import backends, oslo
 from fournines.layers.api import agent_check, procedures, units
 from fournines.layers.api.services import chosen
@@ -116,7 +117,8 @@ def contribute(site: Site) -> Contribution:
                           needs=procedures.before_start(cluster)),),
         steps=former.steps, probes=(active(RUNS, UNIT, nodes), *former.probes),
         invariants=(Invariant("the work guard runs on every controller", OnEvery(nodes, Fact(RUNS)),
-                              f"see journalctl -u {UNIT} on that node; then: fournines apply"),))
+                              f"see journalctl -u {UNIT} on that node; then: fournines apply",
+                              Severity.WARNING),))
 
 
 def settle_request(host: str) -> Run:
