@@ -182,6 +182,7 @@ MODULES = {
 NAMES = {
     "layers.api.node.stack_guard.main": "layers.api.node.work_guard.main",
     "layers.api.node.stack_guard.POLL_S": "layers.api.node.work_guard.POLL_S",
+    "drills.clients.workloads.instance.SECTORS": "drills.model.tenant.SECTORS",
     "layers.api.node.host_records.TOKEN_CACHE": "layers.api.node.cloud_records.TOKEN_CACHE",
     "api.operations.members.FORGET": "_adapters.FORGET",
     "api.operations.members.PREPARE": "_adapters.PREPARE",
