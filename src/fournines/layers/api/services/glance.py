@@ -1,4 +1,5 @@
-"""Glance, the image service. It runs under eventlet, because Debian reports it as broken under uWSGI.
+"""Glance, the image service. It runs under eventlet while its release has that server, because Debian reports
+it as broken under uWSGI.
 
 Images are files in a directory that the ``images`` layer replicates. Without that layer, each node has only
 the images that were uploaded to it.
@@ -6,13 +7,15 @@ the images that were uploaded to it.
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from fournines.artifacts import ini
 from fournines.blueprint.files import NodeDirectory, NodeFile
 from fournines.blueprint.requests import Run
-from fournines.cluster.topology import Node
+from fournines.cluster.topology import Cluster, Node
 from fournines.distros import Patch
 from fournines.layers import oslo
-from fournines.layers.api import settings, units
+from fournines.layers.api import settings, units, uwsgi
 from fournines.layers.api.services import work
 from fournines.layers.api.services.service import ApiService, Database, Endpoint
 from fournines.layers.layer import Site
@@ -20,30 +23,50 @@ from fournines.layers.oslo import Section
 from fournines.layers.shipped_library import script
 
 UNIT = "glance-api.service"
-CONFIG = "/etc/glance/glance-api.conf"
+CONFIG, UWSGI = "/etc/glance/glance-api.conf", "/etc/glance/fournines-uwsgi.ini"
 SCRIPT = "/usr/lib/fournines/glance_api.py"
 PORT = 9292
 IMAGES, STAGING, TASKS = "/var/lib/glance/images", "/var/lib/glance/staging", "/var/lib/glance/tasks"
 IDENTITY_SECRET = "api.glance.identity"  # noqa: S105 - its name in the secret store
 _STORES = {"local": IMAGES, "os_glance_staging_store": STAGING, "os_glance_tasks_store": TASKS}
 _CHUNK_BYTES = 1024 * 1024   # each chunk is a round trip to a thread; the default is 64 KiB
+# Each upload or download holds a thread. Clients upload in chunks, and uWSGI would refuse those above 1 MiB.
+GLANCE_WSGI = uwsgi.Application("glance", "glance-api", "", PORT, threads=16,
+                                options={"chunked-input-limit": 256 << 20})
 
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
-    """Its configuration, wrapper script and unit."""
+    """Its configuration and its server."""
+    config = NodeFile(CONFIG, ini.emit(ini.oslo(sections(site, node))).encode(), 0o640, "root", "glance",
+                      secret=True)
+    return (config, *server_files(site, node, _store(site)))
+
+
+def _uses_uwsgi(cluster: Cluster) -> bool:
+    return GLANCE_WSGI.name in cluster.platform.release.wsgi
+
+
+def with_server(service: ApiService, cluster: Cluster) -> ApiService:
+    """The service with uWSGI's limit on concurrent requests, if it runs under that."""
+    return replace(service, wsgi=GLANCE_WSGI) if _uses_uwsgi(cluster) else service
+
+
+def server_files(site: Site, node: Node, mount: str = "") -> tuple[NodeFile, ...]:
+    """Its unit, with uWSGI's settings or the wrapper script."""
+    if _uses_uwsgi(site.cluster):
+        pause = {"chunked-input-timeout": round(site.timers.seconds("haproxy.api.client"))}
+        application = replace(GLANCE_WSGI, options={**GLANCE_WSGI.options, **pause})
+        return (NodeFile(UWSGI, uwsgi.emit(site, node, application)),
+                units.unit_file(site, UNIT, "glance", "OpenStack Image API",
+                                uwsgi.command(UWSGI, site.distribution.layout), port=PORT, mount=mount))
     # Synthetic checks detect a hung store. Active-passive has none, and relies on the blocked workers failing
     # Pacemaker's monitor.
     threads = () if settings.is_active_passive(site.cluster) else ("--files-in-threads",)
     patched = Patch.GLANCE in site.release.patches
     program = (SCRIPT, *threads) if patched else (site.release.program("glance-api"),)
     command = (*program, f"--config-file={CONFIG}")
-    return (
-        NodeFile(CONFIG, ini.emit(ini.oslo(sections(site, node))).encode(), 0o640, "root",
-                 "glance", secret=True),
-        *((script("api", SCRIPT),) if patched else ()),
-        units.unit_file(site, UNIT, "glance", "OpenStack Image API", command, port=PORT,
-                        mount=_store(site)),
-    )
+    return (*((script("api", SCRIPT),) if patched else ()),
+            units.unit_file(site, UNIT, "glance", "OpenStack Image API", command, port=PORT, mount=mount))
 
 
 def _store(site: Site) -> str:
@@ -60,11 +83,7 @@ def sections(site: Site, node: Node) -> dict[str, Section]:
     return {
         "DEFAULT": {
             "use_stderr": True,     # into the journal
-            "default_log_levels": settings.quiet("eventlet.wsgi.server"),
-            "bind_host": settings.listening(site, node),
-            "bind_port": PORT,
-            "http_keepalive": False,   # one request per connection, which draining relies on
-            "workers": settings.spec_of(site.cluster).workers,
+            **({} if _uses_uwsgi(site.cluster) else _own_server(site, node)),
             **settings.public_endpoint(site, PORT),
             # An import must continue on the server that staged its data.
             "worker_self_reference_url": SERVICE.peer_url(site, node),
@@ -88,6 +107,16 @@ def sections(site: Site, node: Node) -> dict[str, Section]:
     }
 
 
+def _own_server(site: Site, node: Node) -> Section:
+    return {
+        "default_log_levels": settings.quiet("eventlet.wsgi.server"),
+        "bind_host": settings.listening(site, node),
+        "bind_port": PORT,
+        "http_keepalive": False,   # one request per connection, which draining relies on
+        "workers": settings.spec_of(site.cluster).workers,
+    }
+
+
 SERVICE = ApiService(
     name="glance", unit=UNIT, agent="glance-api", port=PORT, uses_layers=("images",),
     endpoint=Endpoint("image", "OpenStack Image"), synthetic_path="/v2/images?limit=1", config=CONFIG,
@@ -97,5 +126,5 @@ SERVICE = ApiService(
                  for phase in ("expand", "migrate")),
     files=files, store=_store, listing="/v2/images?limit=1",
     directories=tuple(NodeDirectory(directory, 0o750, "glance", "glance") for directory in (STAGING, TASKS)),
-    identity_secret=IDENTITY_SECRET, can_return=True,
+    identity_secret=IDENTITY_SECRET, can_return=True, adapt=with_server,
     resources=(work.IMAGE,), jobs=("image",))

@@ -9,7 +9,6 @@ from fournines.blueprint.contribution import RbdClient
 from fournines.blueprint.files import NodeFile
 from fournines.cluster.topology import Cluster, Node
 from fournines.layers import backends
-from fournines.layers.api import units
 from fournines.layers.api.services import glance
 from fournines.layers.api.services.service import ApiService
 from fournines.layers.api.services.variants import cinder_backends
@@ -20,9 +19,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     """Its configuration and unit."""
     return (
         NodeFile(glance.CONFIG, ini.emit(_config(site, node)).encode(), 0o640, "root", "glance", secret=True),
-        units.unit_file(site, glance.UNIT, "glance", "OpenStack Image API",
-                        (site.release.program("glance-api"), f"--config-file={glance.CONFIG}"),
-                        port=glance.PORT),
+        *glance.server_files(site, node),
     )
 
 
@@ -48,6 +45,7 @@ def _with_pools(service: ApiService, cluster: Cluster) -> ApiService:
     """Before it deletes an image, Glance looks for its clones in the other pools."""
     volumes = (each.pool for each in cinder_backends.of_cluster(cluster).values() if each.pool)
     disks = () if backends.has_local_disks(cluster) else (backends.DISKS_POOL,)
+    service = glance.with_server(service, cluster)
     return replace(service, rbd=service.rbd and replace(service.rbd, read_only_pools=(*volumes, *disks)))
 
 
