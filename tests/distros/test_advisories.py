@@ -9,10 +9,11 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
 
-from distros.test_locked_release import ENVIRONMENT, HASH, written
+from distros.test_locked_release import HASH, written
 from fournines import api
 from fournines.api.checking.exposure import CONDITIONS
 from fournines.cli import run
+from fournines.distros import platform_of
 from fournines.distros.advisories import known
 
 NO_VERIFICATION = "config: {glance: {oslo_messaging_rabbit: {ssl_enforce_hostname_verification: false}}}"
@@ -61,9 +62,11 @@ def osv(monkeypatch):
         server.shutdown()
 
 
-def test_every_advisory_knows_the_locked_version():
+@pytest.mark.parametrize("release", ["2026.1", "2026.2"])
+def test_every_advisory_knows_the_locked_version(release):
+    environment = platform_of(release).release.environment
     for advisory in known():
-        assert advisory.affects(ENVIRONMENT.wheel(advisory.package).version) is not None, advisory.id
+        assert advisory.affects(environment.wheel(advisory.package).version) is not None, advisory.id
         assert advisory.condition in ("", *CONDITIONS)
 
 
@@ -71,6 +74,8 @@ def test_what_the_lock_has_not_fixed_is_listed(tmp_path):
     assert statuses(written(tmp_path, "everything")) == {
         "OSSN-0105": "exposed", "CVE-2026-90460": "exposed", "OSSN-0101": "exposed", "OSSN-0097": "exposed",
         "LP-2167496": "exposed", "OSSN-0096": "protected", "CVE-2026-71196": "protected"}
+    assert statuses(written(tmp_path, "everything", release="2026.2")) == {
+        "LP-2167496": "exposed", "OSSN-0096": "protected"}
 
 
 @pytest.mark.parametrize(("more", "advisory", "status"), [

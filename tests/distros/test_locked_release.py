@@ -1,4 +1,4 @@
-"""Release 2026.1: its lock, what the layers render for it, and the section wheels."""
+"""The releases from wheels: their locks, what the layers render for them, and the section wheels."""
 
 from __future__ import annotations
 
@@ -35,23 +35,29 @@ def written(folder: Path, example: str, more: str = "", release: str = "2026.1")
     return folder / "cluster.yaml"
 
 
+@pytest.fixture(scope="module", params=["2026.1", "2026.2"])
+def locked(request: pytest.FixtureRequest):
+    return platform_of(request.param).release
+
+
 @pytest.fixture(scope="module")
-def everything(tmp_path_factory: pytest.TempPathFactory):
-    return blueprint(written(tmp_path_factory.mktemp("everything"), "everything"))
+def everything(locked, tmp_path_factory: pytest.TempPathFactory):
+    return blueprint(written(tmp_path_factory.mktemp("everything"), "everything", release=locked.name))
 
 
-def test_it_has_all_that_the_release_before_has():
-    before = platform_of("2025.1").release
+def test_it_has_all_that_the_release_before_has(locked):
+    [before] = (platform_of(name).release for name in locked.upgrades_from)
     for table in ("services", "packages", "wsgi", "paths"):
-        assert getattr(RELEASE, table).keys() >= getattr(before, table).keys()
+        assert getattr(locked, table).keys() >= getattr(before, table).keys()
 
 
-def test_the_lock_has_every_part_and_nothing_else():
-    named = split(name for names in (RELEASE.services | RELEASE.packages).values() for name in names)
-    assert set(named[1]) == ENVIRONMENT.parts.keys()
-    wheels = ENVIRONMENT.wheels(ENVIRONMENT.parts)
+def test_the_lock_has_every_part_and_nothing_else(locked):
+    environment = locked.environment
+    named = split(name for names in (locked.services | locked.packages).values() for name in names)
+    assert set(named[1]) == environment.parts.keys()
+    wheels = environment.wheels(environment.parts)
     assert all(re.fullmatch("[0-9a-f]{64}", each.sha256) for each in wheels)
-    assert {each.name for each in wheels} == ENVIRONMENT.locked.keys()
+    assert {each.name for each in wheels} == environment.locked.keys()
 
 
 def test_a_node_gets_only_what_its_services_need(everything):
@@ -62,19 +68,21 @@ def test_a_node_gets_only_what_its_services_need(everything):
     assert not [name for names in everything.packages.values() for name in names if name.startswith(PART)]
 
 
-def test_every_unit_of_openstack_names_the_environment(everything, tmp_path):
+def test_every_unit_of_openstack_names_the_environment(locked, everything, tmp_path):
+    roots = locked.environment.service_roots.values()
     for daemon in daemons(api.load(written(tmp_path, "everything")).cluster):
         for node in daemon.nodes:
             [unit] = [each for each in everything.files[node] if each.path.endswith(f"/{daemon.unit}")]
-            assert any(f"{root}/bin:" in unit.content.decode() for root in ENVIRONMENT.service_roots.values())
+            assert any(f"{root}/bin:" in unit.content.decode() for root in roots)
     assert not [item.path for items in everything.files.values() for item in items
-                if ENVIRONMENT.root.encode() in item.content]
+                if locked.environment.root.encode() in item.content]
 
 
 @pytest.mark.parametrize(("pin", "services"), [
     ("keystone: 29.1.9", {"keystone"}), ("heat-dashboard: 15.0.9", {"horizon"}),
     ("os-vif: 4.3.9", {"nova", "neutron"})])
-def test_a_pin_changes_only_the_files_of_the_services_that_run_it(everything, tmp_path, pin, services):
+def test_a_pin_changes_only_the_files_of_the_services_that_run_it(tmp_path, pin, services):
+    everything = blueprint(written(tmp_path, "everything"))
     pinned = blueprint(written(tmp_path, "everything", f"wheels: {{pins: {{{pin} {HASH}}}}}"))
     changed = {item for node, items in pinned.files.items() for item in {*items} - {*everything.files[node]}
                if not item.path.startswith("/etc/fournines/backup")}   # they hold the cluster file
@@ -84,19 +92,26 @@ def test_a_pin_changes_only_the_files_of_the_services_that_run_it(everything, tm
                for item in changed)
 
 
+def test_glance_runs_under_uwsgi_once_it_has_no_server_of_its_own(locked, everything):
+    files = {item.path: item.content.decode() for item in everything.files["ctl1"]}
+    has_server = locked.name == "2026.1"
+    assert ("/bin/glance-api " in files["/etc/systemd/system/glance-api.service"]) == has_server
+    assert ("glance.wsgi.api" not in files.get("/etc/glance/fournines-uwsgi.ini", "")) == has_server
+
+
 def test_a_further_part_changes_no_other_service():
     more = replace(ENVIRONMENT, parts={**ENVIRONMENT.parts, "new": Part(("pbr",), "new")})
     assert more.root != ENVIRONMENT.root
     assert more.service_roots.items() > ENVIRONMENT.service_roots.items()
 
 
-def test_every_rendered_option_exists(everything):
-    unknown, bit = set(), release_bit(RELEASE.options)
+def test_every_rendered_option_exists(locked, everything):
+    unknown, bit = set(), release_bit(locked.options)
     for item in {each.path: each for files in everything.files.values() for each in files}.values():
         found = re.fullmatch(r"/etc/(\w+)/(?!fournines).*\.(conf|ini)", item.path)
         if not found or found[1] == "swift" or found[1] not in ENVIRONMENT.parts:
             continue
-        options = options_of(found[1], RELEASE.options)
+        options = options_of(found[1], locked.options)
         for section in ini.parse(item.content.decode(), ini.Dialect.OSLO).sections:
             # A store's section has a name of ours.
             own = options.known.get(section.name)

@@ -117,7 +117,7 @@ def test_a_release_lists_known_services_with_their_entry_points_and_options(plat
     assert release.options in (*releases(), *locked())
     assert {*release.services}.union(*release.upgrades_from.values()) <= {*known}
     served = (each for key in release.services for each in (known[key], *known[key].frontends))
-    assert {each.wsgi.name for each in served if each.wsgi} == {*release.wsgi}
+    assert {each.wsgi.name for each in served if each.wsgi} == {*release.wsgi} - {"glance-api"}   # by release
 
 
 def test_every_service_is_in_a_release() -> None:

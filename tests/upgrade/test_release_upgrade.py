@@ -57,7 +57,7 @@ class Cloud:
             event = f"{request.act} {request.unit} {name}"
         elif "facts" in request.argv:
             names = [each.rpartition(":")[2] for each in request.argv[request.argv.index("facts") + 1:]]
-            is_new = "2026.1" in request.argv[0]
+            is_new = "2026." in request.argv[0]
             schemas = {each: {"at": ["742c857f1dfb" if each in self.expanded else "old"],
                               "heads": ["742c857f1dfb" if is_new and each in EXPANDED else "old"]}
                        for each in names}
@@ -239,6 +239,31 @@ def test_a_compute_that_missed_it_catches_up_and_a_pin_moves_its_service(cloud, 
     assert {"nova-compute cmp2", "nova-api ctl3"} <= set(cloud.restarts())
     assert {restart.partition("-")[0] for restart in cloud.restarts()} == {"nova"}
     assert install.STEP not in {step.name for step in api.plan(api.load(cloud.file)).steps}
+
+
+def test_2026_2_follows_2026_1_and_a_rollback_returns_to_its_pins(cloud, capsys):
+    def settings():
+        return {path: file for path, file in cloud.nodes["ctl1"].files.items() if path.startswith("/etc/")}
+
+    cloud.write("2026.1", "2026.2")
+    assert run("upgrade", "--yes") == 1
+    assert "upgrade to 2026.1 first" in capsys.readouterr().err
+    pin = f"wheels: {{pins: {{keystone: 29.1.9 sha256:{'a' * 64}}}}}\n"
+    cloud.write("release: 2026.2", f"{pin}release: 2026.1")
+    assert run("upgrade", "--yes") == 0
+    assert capsys.readouterr().err.count("exposed to") == 1
+    before = settings()
+    cloud.write(f"{pin}release: 2026.1", "release: 2026.2")
+    cloud.events.clear()
+
+    assert run("upgrade", "--yes", "--stop-after-first") == 0
+    assert {restart.partition("-")[0] for restart in cloud.restarts()} == {
+        "keystone ctl1", "glance", "placement", "cinder"}
+    assert run("upgrade", "--yes", "--rollback") == 0
+    assert settings() == before
+
+    assert run("upgrade", "--yes") == 0
+    assert (set(cloud.releases().values()), run("plan")) == ({"2026.2"}, 0)
 
 
 def test_only_a_known_expansion_counts_as_a_current_schema():

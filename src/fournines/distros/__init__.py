@@ -5,7 +5,14 @@ from __future__ import annotations
 from collections.abc import Mapping
 from types import MappingProxyType
 
-from fournines.distros import debian12, debian13, openstack_2025_1, openstack_2026_1, openstack_zed
+from fournines.distros import (
+    debian12,
+    debian13,
+    openstack_2025_1,
+    openstack_2026_1,
+    openstack_2026_2,
+    openstack_zed,
+)
 from fournines.distros.distribution import Distribution, Layout, Patch
 from fournines.distros.distro import Distro, Platform
 from fournines.distros.release import Release
@@ -13,9 +20,11 @@ from fournines.distros.release import Release
 __all__ = ["DISTROS", "PLATFORMS", "Distribution", "Distro", "Layout", "Patch", "Platform", "Release",
            "distros_with", "platform_of"]
 
-# The newest release comes first. Of one release's distributions, the first is the default.
+# The default release comes first, and the others follow from the newest. Of one release's distributions, the
+# first is the default.
 PLATFORMS = (
     Platform(debian13.DISTRIBUTION, openstack_2026_1.RELEASE),
+    Platform(debian13.DISTRIBUTION, openstack_2026_2.RELEASE),
     Platform(debian13.DISTRIBUTION, openstack_2025_1.RELEASE),
     Platform(debian12.DISTRIBUTION, openstack_zed.RELEASE),
 )

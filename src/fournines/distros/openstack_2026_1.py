@@ -89,7 +89,7 @@ _PARTS = {
                      commands=_stock("/etc/masakari", "{root}/etc/masakari/api-paste.ini")),
 }
 
-_ENVIRONMENT = Environment(
+ENVIRONMENT = Environment(
     "2026.1", python="3.13", glibc=41, parts=_PARTS,
     series={"aodh": "==22.*", "barbican": "==22.*", "ceilometer": "==26.*", "cinder": "==28.*",
             "designate": "==22.*", "glance": "==32.*",
@@ -152,7 +152,8 @@ _MODULES = {
 }
 
 
-def _wsgi(environment: Environment, application: str, module: str) -> dict[str, str]:
+def wsgi_options(environment: Environment, application: str, module: str) -> dict[str, str]:
+    """How uWSGI loads an application such as ``nova-api`` from a module."""
     service = application.partition("-")[0]
     root = environment.root_of(service)
     # Nova takes its pipeline from the first of these files. An upgraded node has 2025.1's in /etc.
@@ -187,15 +188,14 @@ def _options(environment: Environment) -> dict[str, Options]:
     }
 
 
-@cache
-def _release(pins: tuple[Wheel, ...]) -> Release:
-    environment = replace(_ENVIRONMENT, pins=pins)
+def release_in(environment: Environment) -> Release:
+    """This release with the paths of that environment. A later release starts from it."""
     root, site = environment.root_of, environment.site_of
     return Release(
         name="2026.1", aliases=("gazpacho",), options="Gazpacho", oslo_messaging=(17, 3),
         services=_SERVICES, packages=_PACKAGES, environment=environment, pinned=_release,
         programs=f"{environment.root}/bin", python=(f"{environment.link}/bin/python", "-I"),
-        wsgi={**{name: _wsgi(environment, name, module) for name, module in _MODULES.items()},
+        wsgi={**{name: wsgi_options(environment, name, module) for name, module in _MODULES.items()},
               # Its module would read the pipeline from /etc.
               "barbican-api": {"virtualenv": root("barbican"), "skip-atexit-teardown": "true",
                                "paste": f"config:{root('barbican')}/etc/barbican/barbican-api-paste.ini"}},
@@ -208,8 +208,13 @@ def _release(pins: tuple[Wheel, ...]) -> Release:
         rootwrap={"/etc/cinder/cinder.conf": "cinder", "/etc/nova/nova-compute.conf": "nova"},
         renamed={("cache", "memcache_socket_timeout"): "socket_timeout",
                  ("ml2", "tenant_network_types"): "project_network_types"},
-        upgrades_from={"2025.1": tuple(dict.fromkeys(key.partition(".")[0] for key in _BEFORE.services))},
+        upgrades_from={"2025.1": _BEFORE.projects},
         unsupported_layers=_BEFORE.unsupported_layers, successors=_BEFORE.successors, company_logins=True)
+
+
+@cache
+def _release(pins: tuple[Wheel, ...]) -> Release:
+    return release_in(replace(ENVIRONMENT, pins=pins))
 
 
 RELEASE = _release(())

@@ -76,8 +76,8 @@ def _told(folder: str = "") -> dict[str, Any]:
 
 def locked() -> dict[str, str]:
     """The releases that are installed from a lock, oldest first, each with the folder of its lists."""
-    return {each.release.options: each.release.environment.release for each in reversed(PLATFORMS)
-            if each.release.environment}
+    by_age = sorted((platform.release for platform in PLATFORMS), key=lambda release: release.name)
+    return {release.options: release.environment.release for release in by_age if release.environment}
 
 
 @cache

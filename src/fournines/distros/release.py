@@ -57,7 +57,7 @@ class Release:
     settings: Mapping[str, Options] = field(default_factory=dict)
     """By configuration file, the options that it needs besides those of the layers."""
     renamed: Options = field(default_factory=dict)
-    """The new names of options that the layers write in the files of ``settings``."""
+    """The new names of options that the layers write in the files of ``settings``. Empty if one is gone."""
     rootwrap: Mapping[str, str] = field(default_factory=dict)
     """With ``environment``: the configuration files whose daemons use rootwrap, each with its project."""
     default_policies: str = ""
@@ -67,6 +67,13 @@ class Release:
 
     company_logins: bool = False
     """Whether Keystone is offered with LDAP domains and OpenID Connect."""
+    cannot_return: Names = ()
+    """The services with ``can_return`` that write, in this release, what the one before cannot read."""
+
+    @property
+    def projects(self) -> Names:
+        """The names of its services, without their variants."""
+        return tuple(dict.fromkeys(key.partition(".")[0] for key in self.services))
 
     @property
     def unit_settings(self) -> Mapping[str, str]:

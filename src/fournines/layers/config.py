@@ -62,8 +62,10 @@ def configured(site: Site, part: Contribution) -> Contribution:
 
 def with_values(file: NodeFile, values: Mapping[tuple[str, str], str],
                 renamed: Mapping[tuple[str, str], str]) -> NodeFile:
-    """A file of oslo.config with these options too, and with new names for some of its own."""
-    own = {(key[0], renamed.get(key, key[1])): lines for key, lines in options_in(file).items()}
+    """A file of oslo.config with these options too, and with new names for some of its own. An empty
+    name removes the option."""
+    own = {(section, new_name): lines for (section, name), lines in options_in(file).items()
+           if (new_name := renamed.get((section, name), name))}
     return replace(file, content=_emitted(own | {key: (value,) for key, value in values.items()}))
 
 

@@ -16,7 +16,7 @@ from fournines.api.context import Opened
 from fournines.api.operations.backup.taking import backup
 from fournines.api.operations.operation import Apply, Context, Local, Stage, Steps
 from fournines.api.operations.settled import pending_changes, require_settled
-from fournines.api.record import releases
+from fournines.api.record import applied, releases
 from fournines.api.record.releases import Progress
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.node_names import name_list
@@ -25,14 +25,18 @@ from fournines.blueprint.requests import RemoveFile, Request, Run, WriteFile
 from fournines.blueprint.steps import On, Step, files_of
 from fournines.cluster.config.renamed import with_former_names
 from fournines.cluster.config.rules import services_of
+from fournines.cluster.file import version_of
 from fournines.cluster.timers import derive
 from fournines.cluster.topology import Wheels
+from fournines.cluster.wheels import with_files_in
+from fournines.distros import platform_of
 from fournines.engine import graph
 from fournines.engine.apply import COMES_LATE_S
 from fournines.engine.compile import Blueprint
 from fournines.engine.environment import install
 from fournines.engine.steps.step_order import INSTALL
 from fournines.errors import Refused
+from fournines.layers import SPECS
 from fournines.layers.layer import Site
 from fournines.layers.lifecycle import Daemon, Migrations
 
@@ -71,7 +75,7 @@ async def forward(context: Context, old: str, progress: Progress | None, *, paus
     context.opened = replace(context.opened, upgrading=True)
     await context.skip_lost_computes(f"They keep release {old} until the next apply")
     context.result.update(old_release=old, new_release=new)
-    before, first = at_release(context, old), context.site.controllers[0]
+    before, first = await _as_applied(context, old), context.site.controllers[0]
     stages: list[Stage] = [Steps(f"install {new} beside {old}", _installation(context), batched=True)]
     if progress is None:
         await _require_settled(before)
@@ -91,18 +95,23 @@ async def forward(context: Context, old: str, progress: Progress | None, *, paus
         Apply(f"move the other services and nodes to {new}", every_node=True,
               adapt=lambda blueprint: _in_order(releases.daemons(context.opened.cluster), mixed(blueprint))),
         *_unpin(context), Apply("contract the schemas, and restart what pinned its RPC version"),
-        *data_migrations(context), _end(context)]
+        *data_migrations(context), *_retire(context, before.site), _end(context)]
 
 
-def rollback(context: Context, progress: Progress) -> list[Stage]:
-    """The schemas stay expanded, which the old release tolerates."""
+async def back(context: Context, progress: Progress) -> list[Stage]:
+    """``rollback``, to the pins that the old release had."""
+    return rollback(context, progress, (await _as_applied(context, progress.old)).opened.cluster.wheels)
+
+
+def rollback(context: Context, progress: Progress, wheels: Wheels | None = None) -> list[Stage]:
+    """The schemas stay expanded, which the old release tolerates. ``wheels`` are those of the old one."""
     if progress.is_final:
         raise Refused(f"the upgrade to {progress.new} has passed its point of no return",
                       hint="finish it with fournines upgrade. Only fournines restore, with the backup that "
                            f"the upgrade took, leads back to {progress.old}")
     context.opened = replace(context.opened, upgrading=True)
     context.result.update(old_release=progress.new, new_release=progress.old)
-    before, after = at_release(context, progress.old), at_release(context, progress.new).blueprint
+    before, after = at_release(context, progress.old, wheels), at_release(context, progress.new).blueprint
     if context.opened.cluster.release != progress.old:
         context.notice(f"afterwards, write release: {progress.old} in {context.opened.file} again")
     return [Steps(f"restore the default policies of {progress.old}",
@@ -118,8 +127,10 @@ def _refuse_impossible(context: Context, old: str, progress: Progress | None, pa
                       hint=f"write release: {progress.new} to continue it"
                            + ("" if progress.is_final else ", or run fournines upgrade --rollback"))
     if old not in cluster.platform.release.upgrades_from:
+        between = [name for name in cluster.platform.release.upgrades_from
+                   if old in platform_of(name).release.upgrades_from]
         raise Refused(f"the nodes run release {old}, whose databases cannot be migrated to {cluster.release}",
-                      hint=f"write release: {old} again")
+                      hint=f"upgrade to {between[0]} first" if between else f"write release: {old} again")
     movable = cluster.platform.release.upgrades_from[old]
     if added := [name for name in services_of(cluster) if name not in movable]:
         raise Refused(f"release {old} has no service {added[0]}",
@@ -131,11 +142,23 @@ def _refuse_impossible(context: Context, old: str, progress: Progress | None, pa
         raise Refused("the upgrade is already past the first controller", hint="leave --stop-after-first out")
 
 
-def at_release(context: Context, release: str) -> Context:
-    """The same file with another release."""
+async def _as_applied(context: Context, release: str) -> Context:
+    """The same file with the former release, and the pins with which that was applied."""
+    opened, store = context.opened, context.store
+    copies = await applied.read(applied.controllers(opened, context.nodes), store.identity)
+    record = copies.newest(store.contents)
+    version = version_of(record.completed, SPECS) if record and record.completed else None
+    if version is None or version.cluster.release != release:
+        return at_release(context, release)
+    return at_release(context, release, with_files_in(opened.file.parent, version.cluster.wheels))
+
+
+def at_release(context: Context, release: str, wheels: Wheels | None = None) -> Context:
+    """The same file with another release, and these wheels instead of the file's."""
     opened: Opened = context.opened
     if release != opened.cluster.release:
-        cluster = with_former_names(opened.cluster, replace(opened.cluster, release=release, wheels=Wheels()))
+        former = replace(opened.cluster, release=release, wheels=wheels or Wheels())
+        cluster = with_former_names(opened.cluster, former)
         opened = replace(opened, cluster=cluster, timers=derive(cluster))
     return replace(context, opened=opened, result={})
 
@@ -204,6 +227,16 @@ def _on_each(name: str, nodes: Collection[str], request: Request, why: str) -> W
 def _record(context: Context, progress: Progress) -> Work:
     return _on_each("record its progress", context.site.controllers, progress.request(),
                     "any workstation can continue from the record, and apply refuses until it is gone")
+
+
+def _retire(context: Context, old: Site) -> list[Stage]:
+    """Without its link, the old environment goes at the next installation."""
+    if old.release.environment is None:
+        return []
+    nodes = [node for node in context.nodes if node not in context.skipped]
+    unlink = _on_each("remove the link of the old release", nodes,
+                      Run(("rm", "-f", old.release.environment.link)), "its commands do not fit the schemas")
+    return [Steps(f"retire {old.release.name}", unlink)]
 
 
 def _end(context: Context) -> Stage:

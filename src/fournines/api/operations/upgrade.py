@@ -28,6 +28,7 @@ from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import On, Step
 from fournines.cluster.topology import COMPUTE, CONTROLLER
 from fournines.cluster.wording import proposal
+from fournines.distros import DISTROS
 from fournines.distros.environment import Environment
 from fournines.engine.compile import chosen
 from fournines.engine.environment.contributions import for_release
@@ -70,7 +71,7 @@ def upgrade(nodes: Collection[str] = (), *, refresh: bool = True, stop_after_fir
         if rollback:
             if progress is None:
                 context.notice("no upgrade to another release is unfinished")
-            return release_upgrade.rollback(context, progress) if progress else []
+            return await release_upgrade.back(context, progress) if progress else []
         if not packages.has_told_of_advisories and (exposed := mention(cluster, context.blueprint)):
             context.notice(exposed)
         packages.has_told_of_advisories = True
@@ -171,9 +172,9 @@ def _in_order(site: Site) -> list[str]:
 
 async def _survey(context: Context, parts: Mapping[str, Contribution], *,
                   refresh: bool) -> dict[str, Updates]:
-    """An upgraded node keeps the former release's packages, whose scripts would restart our units."""
-    release = context.site.release
-    former = [at_release(context, name).site for name in release.upgrades_from if release.environment]
+    """An upgraded node keeps the packaged release's packages, whose scripts would restart our units."""
+    packaged = DISTROS[context.site.cluster.distro].release
+    former = [at_release(context, packaged).site] if context.site.release.environment else []
     lists = {layer.name: [parts[layer.name].packages, *(layer.contribute(site).packages for site in former)]
              for layer in chosen(context.site.cluster, LAYERS)}
     requests = {node: updates.listing({layer: [name for by_node in each for name in by_node.get(node, ())]

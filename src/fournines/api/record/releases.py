@@ -22,6 +22,7 @@ from fournines.cluster.changes.impact import Impact, Kind
 from fournines.distros import DISTROS
 from fournines.distros.environment import HOME
 from fournines.engine import os_release
+from fournines.engine.compile import chosen
 from fournines.engine.observe import observe_twice
 from fournines.engine.status import Status
 from fournines.engine.status import status as status_of
@@ -70,8 +71,12 @@ class Running:
 
 def daemons(cluster: Cluster) -> tuple[Daemon, ...]:
     """The units that run OpenStack's code, in the order in which they move."""
-    return tuple(each for layer in layers.LAYERS if layer.name in cluster.layers and layer.lifecycle
-                 if (listing := layer.lifecycle().upgrade.daemons) for each in listing(cluster))
+    listed: list[Daemon] = []
+    for layer in chosen(cluster, layers.LAYERS):
+        if layer.lifecycle and (listing := layer.lifecycle().upgrade.daemons):
+            listed += listing(cluster)
+    final = cluster.platform.release.cannot_return
+    return tuple(replace(daemon, can_return=False) if daemon.group in final else daemon for daemon in listed)
 
 
 def probe(cluster: Cluster, only: Collection[str] | None = None) -> Probe:
@@ -155,6 +160,7 @@ async def refused_change(opened: Opened, nodes: Mapping[str, Node]) -> tuple[Cha
             nodes, (os_release.probe(found),), [(node, os_release.PROBE) for node in found])):
         return ()
     can_move = other in cluster.platform.release.upgrades_from
+    direction = "past a release" if other < cluster.release else "back"
     return (Change("release", f"changes from {other} to {cluster.release}", Impact(
         Kind.OPERATION, "schemas and services must move in upstream's order" if can_move else
-        "the databases cannot be migrated back", "or run fournines upgrade" if can_move else "")),)
+        f"the databases cannot be migrated {direction}", "or run fournines upgrade" if can_move else "")),)

@@ -1,0 +1,40 @@
+"""OpenStack 2026.2 (Hibiscus), from upstream's wheels. It states what differs from 2026.1."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from functools import cache
+
+from fournines.distros import openstack_2026_1
+from fournines.distros.environment import Wheel
+from fournines.distros.release import Release
+
+_ENVIRONMENT = replace(
+    openstack_2026_1.ENVIRONMENT, release="2026.2", library_series={},
+    series={"aodh": "==23.*", "barbican": "==23.*", "ceilometer": "==27.*",
+            "cinder": "[gcs,s3,swift]==29.*",   # its backup drivers have become extras
+            "designate": "==23.*", "glance": "==33.*", "gnocchi": "[keystone,mysql]==4.7.*",
+            "heat-dashboard": "==16.*", "horizon": "==27.0.*", "keystone": "==30.*", "masakari": "==22.*",
+            "neutron": "==29.*", "nova": "==34.*", "octavia": "==19.*", "openstack-heat": "==27.*",
+            "openstack-placement": "==16.*", "ovn-octavia-provider": "==11.*", "swift": "==2.38.*"})
+
+
+@cache
+def _release(pins: tuple[Wheel, ...]) -> Release:
+    environment = replace(_ENVIRONMENT, pins=pins)
+    before = openstack_2026_1.release_in(environment)
+    return replace(
+        before, name="2026.2", aliases=("hibiscus",), options="Hibiscus", oslo_messaging=(18, 3),
+        pinned=_release,
+        # Glance no longer has a server of its own.
+        wsgi={**before.wsgi,
+              "glance-api": openstack_2026_1.wsgi_options(environment, "glance-api", "glance.wsgi.api")},
+        settings={**before.settings, "/etc/barbican/barbican.conf": {}},
+        # Neutron now asks uWSGI for the number of workers, and scopes are always enforced.
+        renamed={**before.renamed, ("DEFAULT", "api_workers"): "", ("oslo_policy", "enforce_scope"): ""},
+        # Neutron's maintenance worker converts each router's gateways in OVN to an HA chassis group.
+        cannot_return=("neutron",),
+        upgrades_from={"2026.1": before.projects})
+
+
+RELEASE = _release(())
