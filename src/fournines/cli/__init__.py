@@ -31,7 +31,7 @@ from fournines.cli import (
     status,
     wheels,
 )
-from fournines.cli.operations import backup, ceph, maintenance, members, node, upgrade
+from fournines.cli.operations import backup, ceph, maintenance, members, node, repair, upgrade
 from fournines.errors import ClusterFileError, FourninesError, Interrupted
 
 app = typer.Typer(
@@ -42,6 +42,7 @@ app = typer.Typer(
 for part in (init, check, audit, apply, pull, credentials, secret_import, status, backup, upgrade, wheels):
     part.add_to(app)
 maintenance.add_to(app)
+repair.add_to(app)
 app.add_typer(node.app, name="node")
 members.register()
 app.add_typer(ceph.app, name="ceph")

@@ -25,6 +25,7 @@ from fournines.layers.api.services.service import (
     Frontend,
     Registry,
 )
+from fournines.layers.api.services.work import nova as nova_work
 from fournines.layers.layer import Site
 
 UNIT, METADATA_UNIT = "nova-api.service", "nova-api-metadata.service"
@@ -144,8 +145,8 @@ SERVICE = ApiService(
     companions=(CONDUCTOR_UNIT, SCHEDULER_UNIT, METADATA_UNIT, CONSOLE_UNIT, SPICE_UNIT),
     adapt=_with_chosen_consoles, records=_zones,
     frontends=(Frontend("nova-metadata", METADATA_UNIT, backends.METADATA_PORT, "/", wsgi=METADATA_WSGI),
-               Frontend("nova-console", CONSOLE_UNIT, backends.CONSOLE_PORT, backends.CONSOLE_PAGE,
-                        public=True),
+               Frontend("nova-console", CONSOLE_UNIT, backends.CONSOLE_PORT, public=True,
+                        page=backends.CONSOLE_PAGE),
                Frontend("nova-spice", SPICE_UNIT, backends.SPICE_PORT, backends.SPICE_PAGE, public=True,
                         client_path="SPICE console page")),
     databases=(
@@ -168,4 +169,4 @@ SERVICE = ApiService(
         Registry(service_registry.HYPERVISORS, "/v2.1/os-hypervisors", "hypervisors",
                  ("", "hypervisor_hostname", "state"), headers=_MICROVERSION)),
     pins_rpc=(UNIT, CONDUCTOR_UNIT, SCHEDULER_UNIT),
-    resources=(work.SERVER,), jobs=("server",))
+    resources=(work.SERVER,), jobs=("server",), work=nova_work.WORK)
