@@ -42,7 +42,7 @@ def warnings(file: Path) -> dict[str, str]:
 def only_pins(monkeypatch: pytest.MonkeyPatch) -> None:
     """The lock's wheels would need an index."""
     every = install.wheels_of
-    monkeypatch.setattr(install, "wheels_of", lambda blueprint: [pin for pin in every(blueprint) if pin.file])
+    monkeypatch.setattr(install, "wheels_of", lambda steps: [pin for pin in every(steps) if pin.file])
 
 
 def test_a_file_reaches_the_cache_and_is_not_needed_afterwards(tmp_path, only_pins, capsys):

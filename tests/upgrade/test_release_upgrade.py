@@ -63,6 +63,9 @@ class Cloud:
                        for each in names}
             facts = {"schemas": schemas, "mark": "", "endpoints": [], "users": []}
             return {**done, "stdout": json.dumps(facts)}
+        elif request.argv[0] == "readlink":
+            marks = (file for path, file in node.files.items() if path.startswith(f"{request.argv[1]}/"))
+            return {**done, "stdout": next(marks).content.decode().rpartition("/")[2]}
         elif "check" in request.argv:
             return self.check
         elif asked := json.loads(request.env.get("FOURNINES_ENVIRONMENT", "{}")):
@@ -239,6 +242,11 @@ def test_a_compute_that_missed_it_catches_up_and_a_pin_moves_its_service(cloud, 
     assert {"nova-compute cmp2", "nova-api ctl3"} <= set(cloud.restarts())
     assert {restart.partition("-")[0] for restart in cloud.restarts()} == {"nova"}
     assert install.STEP not in {step.name for step in api.plan(api.load(cloud.file)).steps}
+
+    cloud.write("pins: {", f"pins: {{swift: 2.37.9 sha256:{'b' * 64}, ")   # which no node runs
+    cloud.events.clear()
+    assert run("upgrade", "--yes") == 0
+    assert (cloud.restarts(), run("plan")) == ([], 0)
 
 
 def test_only_a_known_expansion_counts_as_a_current_schema():

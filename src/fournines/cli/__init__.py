@@ -29,7 +29,6 @@ from fournines.cli import (
     report,
     secret_import,
     status,
-    wheels,
 )
 from fournines.cli.operations import backup, ceph, maintenance, members, node, repair, upgrade
 from fournines.errors import ClusterFileError, FourninesError, Interrupted
@@ -39,7 +38,7 @@ app = typer.Typer(
     context_settings={"help_option_names": ["-h", "--help"]},
     help="Deploy a highly available OpenStack cloud from one file, verify it, measure its failover with "
          "fault injection, and audit its configuration.")
-for part in (init, check, audit, apply, pull, credentials, secret_import, status, backup, upgrade, wheels):
+for part in (init, check, audit, apply, pull, credentials, secret_import, status, backup, upgrade):
     part.add_to(app)
 maintenance.add_to(app)
 repair.add_to(app)

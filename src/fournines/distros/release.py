@@ -70,7 +70,7 @@ class Release:
 
     @property
     def unit_settings(self) -> Mapping[str, str]:
-        """For a unit that runs the programs of several services, and so restarts with every new lock."""
+        """For a unit that belongs to no service. It finds the programs that were installed last."""
         return self.unit_settings_of("")
 
     def unit_settings_of(self, service: str) -> Mapping[str, str]:
@@ -83,8 +83,9 @@ class Release:
         return self.paths.get(name, f"{self._programs_of(name.partition('-')[0])}/{name}")
 
     def _programs_of(self, service: str) -> str:
-        roots = self.environment.service_roots if self.environment else {}
-        return f"{roots[service]}/bin" if service in roots else self.programs
+        if self.environment is None:
+            return self.programs
+        return f"{self.environment.service_roots.get(service, self.environment.link)}/bin"
 
     def command(self, program: str, *arguments: str) -> tuple[str, ...]:
         """A manage command, or a script that runs some. It finds this release's programs by their names."""

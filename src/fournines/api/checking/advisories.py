@@ -65,7 +65,7 @@ def advisories(opened: Opened, *, osv_url: str = "") -> Advisories:
     assessments, osv_error = list(_of_release(cluster, blueprint)), ""
     if osv_url:
         try:
-            assessments += _of_osv(osv_url, install.wheels_of(blueprint), assessments)
+            assessments += _of_osv(osv_url, install.wheels_of(blueprint.steps), assessments)
         except FourninesError as problem:
             osv_error = problem.message
     assessments.sort(key=lambda assessment: list(Status).index(assessment.status))
@@ -86,7 +86,7 @@ def _of_release(cluster: Cluster, blueprint: Blueprint) -> Iterator[Assessment]:
     environment = cluster.platform.release.environment
     if environment is None:
         return
-    installed = install.wheels_of(blueprint)
+    installed = install.wheels_of(blueprint.steps)
     for advisory in known():
         if advisory.package not in environment.locked:
             continue

@@ -87,7 +87,7 @@ def _image_download(cluster: Cluster, blueprint: Blueprint) -> Exposure:
 def _image_tasks(cluster: Cluster, blueprint: Blueprint) -> Exposure:
     rule = cluster.policies.get("glance", {}).get("tasks_api_access")
     if rule == "!":
-        return Exposure(Status.PROTECTED, "the policy tasks_api_access admits nobody")
+        return Exposure(Status.PROTECTED, "the policy tasks_api_access refuses every request")
     admitted = "only administrators" if rule is None else "those whom the policy tasks_api_access admits"
     return Exposure(Status.EXPOSED, f"{admitted} may use that API",
                     'write tasks_api_access: "!" in a file that policies.glance names')

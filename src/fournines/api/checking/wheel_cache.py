@@ -30,7 +30,7 @@ def fetch_wheels(opened: Opened, *, everything: bool = False, on_notice: Notify 
     if everything:
         needed = environment.wheels(environment.parts)
     else:
-        needed = tuple(install.wheels_of(opened.blueprint_with_placeholders()))
+        needed = tuple(install.wheels_of(opened.blueprint_with_placeholders().steps))
     missing = [wheel for wheel in needed if wheels.cached(wheel) is None]
     asyncio.run(wheels.fetch([install.sending(environment, needed, cluster.wheels.index)], on_notice))
     return Filled(cluster.release, cache, tuple(map(str, needed)), len(missing))

@@ -6,7 +6,6 @@ import json
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import asdict
 from importlib.resources import files
-from typing import TYPE_CHECKING
 
 from fournines.blueprint.contribution import Contribution
 from fournines.blueprint.files import NodeFile
@@ -15,9 +14,6 @@ from fournines.blueprint.steps import On, Step
 from fournines.distros.environment import INSTALLER, Environment, Wheel
 from fournines.engine.steps.desired_state import FilesAsDesired, PathState
 from fournines.layers.layer import Site
-
-if TYPE_CHECKING:
-    from fournines.engine.compile import Blueprint
 
 STEP = "packages: install OpenStack"
 _INCOMING = "/var/cache/fournines/wheels"
@@ -81,10 +77,10 @@ def sending(environment: Environment, wheels: tuple[Wheel, ...], index: str = ""
     return SendWheels(_INCOMING, wheels, (*environment.pip_options, *index_options))
 
 
-def wheels_of(blueprint: Blueprint) -> list[Wheel]:
-    """The wheels that any node has, by name."""
+def wheels_of(all_steps: Iterable[Step]) -> list[Wheel]:
+    """The wheels that a blueprint's steps put on any node, by name."""
     wheels: set[Wheel] = set()
-    for step in blueprint.steps:
+    for step in all_steps:
         for node_requests in step.do.values() if step.name == STEP else ():
             wheels.update(*(request.wheels for request in node_requests if isinstance(request, SendWheels)))
     return sorted(wheels)
