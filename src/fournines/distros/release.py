@@ -57,7 +57,7 @@ class Release:
     settings: Mapping[str, Options] = field(default_factory=dict)
     """By configuration file, the options that it needs besides those of the layers."""
     renamed: Options = field(default_factory=dict)
-    """The new names of options that the layers write in the files of ``settings``."""
+    """The new names of options that the layers write in the files of ``settings``. Empty if one is gone."""
     rootwrap: Mapping[str, str] = field(default_factory=dict)
     """With ``environment``: the configuration files whose daemons use rootwrap, each with its project."""
     default_policies: str = ""
@@ -67,10 +67,17 @@ class Release:
 
     company_logins: bool = False
     """Whether Keystone is offered with LDAP domains and OpenID Connect."""
+    cannot_return: Names = ()
+    """The services with ``can_return`` that write, in this release, what the one before cannot read."""
+
+    @property
+    def projects(self) -> Names:
+        """The names of its services, without their variants."""
+        return tuple(dict.fromkeys(key.partition(".")[0] for key in self.services))
 
     @property
     def unit_settings(self) -> Mapping[str, str]:
-        """For a unit that runs the programs of several services, and so restarts with every new lock."""
+        """For a unit that belongs to no service. It finds the programs that were installed last."""
         return self.unit_settings_of("")
 
     def unit_settings_of(self, service: str) -> Mapping[str, str]:
@@ -83,8 +90,9 @@ class Release:
         return self.paths.get(name, f"{self._programs_of(name.partition('-')[0])}/{name}")
 
     def _programs_of(self, service: str) -> str:
-        roots = self.environment.service_roots if self.environment else {}
-        return f"{roots[service]}/bin" if service in roots else self.programs
+        if self.environment is None:
+            return self.programs
+        return f"{self.environment.service_roots.get(service, self.environment.link)}/bin"
 
     def command(self, program: str, *arguments: str) -> tuple[str, ...]:
         """A manage command, or a script that runs some. It finds this release's programs by their names."""
