@@ -180,8 +180,8 @@ MODULES = {
 # Old "module.name": new "module.name", for a renamed or moved class, function or constant.
 # If the old module is in MODULES, either of its paths works on the left.
 NAMES = {
-    "layers.api.node.stack_guard.main": "layers.api.node.work_guard.main",
-    "layers.api.node.stack_guard.POLL_S": "layers.api.node.work_guard.POLL_S",
+    "layers.api.node.stack_guard.main": "layers.api.node.work_watchdog.main",
+    "layers.api.node.stack_guard.POLL_S": "layers.api.node.work_watchdog.POLL_S",
     "drills.clients.workloads.instance.SECTORS": "drills.model.tenant.SECTORS",
     "layers.api.node.host_records.TOKEN_CACHE": "layers.api.node.cloud_records.TOKEN_CACHE",
     "api.operations.members.FORGET": "_adapters.FORGET",
@@ -421,12 +421,12 @@ NAMES = {
     "layers.api.node.errands.Errand": "layers.api.node.errands.ServiceCheck",
     "layers.api.node.leave.LOOK_EVERY_S": "layers.api.node.leave.POLL_S",
     "layers.api.records.errands": "layers.api.records.check_urls",
-    "layers.api.services.heat.GUARD": "layers.api.tenant_work.guard.SCRIPT",
-    "layers.api.services.heat.WATCHDOG": "layers.api.tenant_work.guard.SCRIPT",
-    "layers.api.services.heat.GUARD_SETTINGS": "layers.api.tenant_work.guard.SETTINGS",
-    "layers.api.services.heat.WATCHDOG_SETTINGS": "layers.api.tenant_work.guard.SETTINGS",
-    "layers.api.services.heat.GUARD_UNIT": "layers.api.tenant_work.guard.UNIT",
-    "layers.api.services.heat.WATCHDOG_UNIT": "layers.api.tenant_work.guard.UNIT",
+    "layers.api.services.heat.GUARD": "layers.api.tenant_work.watchdog.SCRIPT",
+    "layers.api.services.heat.WATCHDOG": "layers.api.tenant_work.watchdog.SCRIPT",
+    "layers.api.services.heat.GUARD_SETTINGS": "layers.api.tenant_work.watchdog.SETTINGS",
+    "layers.api.services.heat.WATCHDOG_SETTINGS": "layers.api.tenant_work.watchdog.SETTINGS",
+    "layers.api.services.heat.GUARD_UNIT": "layers.api.tenant_work.watchdog.UNIT",
+    "layers.api.services.heat.WATCHDOG_UNIT": "layers.api.tenant_work.watchdog.UNIT",
     "layers.api.services.telemetry.ceilometer_agents.GUARD":
         "layers.api.services.telemetry.ceilometer_agents.WATCHDOG",
     "layers.api.services.telemetry.ceilometer_agents.GUARD_UNIT":

@@ -9,7 +9,7 @@ import pytest
 
 from fournines.drills.checkers.jobs import LATER_SUCCEED
 from fournines.layers.api.services.work.description import DEAD_S
-from fournines.layers.api.tenant_work import guard
+from fournines.layers.api.tenant_work import watchdog
 from lab.cloud_work.tenant import CONTROLLERS, PATIENCE_S, job_verdicts, member, sql
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane
@@ -74,7 +74,8 @@ def test_a_restore_on_a_cut_off_controller_leaves_no_half_written_volume(plane: 
         on(plane.lab, host, "nft", CUT_OFF)
         try:
             eventually(lambda: f"volume {target} may still be open" in
-                       on(plane.lab, peer, "journalctl", "--unit", guard.UNIT), "the guard waits", 4 * DEAD_S)
+                       on(plane.lab, peer, "journalctl", "--unit", watchdog.UNIT),
+                       "the watchdog waits", 4 * DEAD_S)
             assert status(peer) == ["restoring-backup"]
             assert tenant.attempt(f"volume delete {target}").code != 0
         finally:

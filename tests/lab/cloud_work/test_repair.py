@@ -1,4 +1,4 @@
-"""Resources that are stuck for a reason that no guard sees: status names them, and repair frees them."""
+"""Resources that are stuck for a reason that no watchdog sees: status names them, and repair frees them."""
 
 from __future__ import annotations
 
@@ -39,6 +39,6 @@ def test_stuck_resources_are_named_and_repaired(plane: ControlPlane) -> None:
     assert f'id="{volumes["deleting"]}",kind="volume",project="{tenant.project}"' in metrics
     assert (preview.code, untouched) == (2, sorted(states))
     assert (repaired.code, again.code) == (0, 0), repaired.out + repaired.err
-    assert f"left alone: volume {volumes['retyping']}" in repaired.err
+    assert f"not repaired: volume {volumes['retyping']}" in repaired.err
     assert after == {"deleting": "error", "extending": "available", "detaching": "available",
                      "retyping": "retyping"}

@@ -11,9 +11,9 @@ import pytest
 from fournines.api.operations.repair import Seen, choose
 from fournines.blueprint.contribution import StuckResource
 from fournines.blueprint.snapshot import Unreadable
-from fournines.layers.api.node import work_guard
+from fournines.layers.api.node import work_watchdog
 from fournines.layers.api.services.work import cinder, nova
-from fournines.layers.api.tenant_work import facts, guard
+from fournines.layers.api.tenant_work import facts, watchdog
 from fournines.layers.api.tenant_work.pauses import Idle
 from fournines.layers.compute.restore.domains import Domain
 from fournines.layers.node import rbd_watchers
@@ -49,7 +49,7 @@ def test_a_backdated_heartbeat_is_no_sign_of_life():
     assert silences([{"a": 1, "b": 5}, {"a": 2, "b": 0}, {"a": 3, "b": 0}])["b"] == 20
 
 
-class Scripted(work_guard.Guard):
+class Scripted(work_watchdog.Watchdog):
     """ctl1 records heartbeats, and so do the daemons of ctl2 that are in ``alive``."""
 
     def __init__(self, settings, alive):
@@ -70,9 +70,10 @@ class Scripted(work_guard.Guard):
                                                            (("volume",), False, False)])
 def test_a_controller_is_dead_only_if_all_its_daemons_are_silent_and_it_does_not_answer(
         blueprint, monkeypatch, alive, answers, is_dead):
-    given = json.loads(content(blueprint, "ctl1", guard.SETTINGS))
-    settings = work_guard.Settings(**{**given, "heartbeats": ["one"], "divert_unit": "", "has_heat": False})
-    monkeypatch.setattr(work_guard, "answers", lambda address, port: answers)
+    given = json.loads(content(blueprint, "ctl1", watchdog.SETTINGS))
+    given |= {"heartbeats": ["one"], "divert_unit": "", "has_heat": False}
+    settings = work_watchdog.Settings(**given)
+    monkeypatch.setattr(work_watchdog, "answers", lambda address, port: answers)
     watching = Scripted(settings, alive)
     for _ in range(12):
         watching.poll()
@@ -82,11 +83,11 @@ def test_a_controller_is_dead_only_if_all_its_daemons_are_silent_and_it_does_not
 def test_a_refused_connection_is_an_answer():
     with socket.socket() as bound:
         bound.bind(("127.0.0.1", 0))
-        assert work_guard.answers(*bound.getsockname())
+        assert work_watchdog.answers(*bound.getsockname())
 
 
 def test_no_rule_deletes_a_row_and_the_settings_hold_no_password(blueprint):
-    given = json.loads(content(blueprint, "ctl1", guard.SETTINGS))
+    given = json.loads(content(blueprint, "ctl1", watchdog.SETTINGS))
     assert {rule["table"].partition(".")[0] for rule in given["rules"]} == {
         "cinder", "nova", "nova_api", "neutron", "octavia"}
     assert not [rule for rule in given["rules"] if "deleted" in rule["change"]]

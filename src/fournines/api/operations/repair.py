@@ -22,7 +22,7 @@ from fournines.blueprint.steps import On, Step
 from fournines.cluster.topology import COMPUTE
 from fournines.errors import Refused
 from fournines.layers.api.services.work.description import Evidence, Listing, Repair, unchanged_for
-from fournines.layers.api.tenant_work import facts, guard
+from fournines.layers.api.tenant_work import facts, watchdog
 from fournines.layers.compute.restore import domains
 from fournines.layers.compute.restore.domains import Domain
 from fournines.layers.layer import Site
@@ -75,10 +75,10 @@ def repair(ids: Collection[str] = (), *, older_than_s: float | None = None) -> O
             remedy, reason = choose(listing, resource, seen)
             if remedy is None:
                 left.append({**asdict(resource), "reason": reason})
-                context.notice(f"left alone: {resource}: {reason}")
+                context.notice(f"not repaired: {resource}: {reason}")
             else:
                 steps.append(_step(site, listing, resource, remedy))
-        context.result["left_alone"] = left
+        context.result["unrepaired"] = left
         return [Steps("repair the stuck resources", Work(tuple(steps), (probe,)))]
 
     return Operation("repair", stages, "Change the states of these resources?")
@@ -128,7 +128,7 @@ def _computes(site: Site) -> list[str]:
 def _rbd(site: Site, resource: StuckResource, action: str) -> tuple[str, ...]:
     if not resource.location:
         return ()
-    return tuple(rbd_watchers.rbd_command(guard.rbd_commands(site.cluster), resource.location, action,
+    return tuple(rbd_watchers.rbd_command(watchdog.rbd_commands(site.cluster), resource.location, action,
                                           resource.id))
 
 

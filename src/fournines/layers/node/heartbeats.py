@@ -38,5 +38,5 @@ class Heartbeats:
         self._silent_s = silent_s
 
     def silent_s(self) -> dict[str, int]:
-        """For each daemon, the longest silence that one other daemon has witnessed."""
-        return {daemon: max(witnesses.values(), default=0) for daemon, witnesses in self._silent_s.items()}
+        """For each daemon, the longest silence that one other daemon tells of."""
+        return {daemon: max(by_peer.values(), default=0) for daemon, by_peer in self._silent_s.items()}

@@ -1,4 +1,4 @@
-"""Mark the stacks of dead Heat engines as failed, for the work guard.
+"""Mark the stacks of dead Heat engines as failed, for the work watchdog.
 
 A stack whose engine has died stays IN_PROGRESS even after its timeout. This finds such stacks, and runs
 upstream's ``heat-manage reset_stack_status`` on them. It only reads the database.

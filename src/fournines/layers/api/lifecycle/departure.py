@@ -18,7 +18,7 @@ from fournines.layers.api.services import chosen, keystone
 from fournines.layers.api.services.service import ApiService, Registry
 from fournines.layers.api.services.work.cinder import VOLUME_UNIT
 from fournines.layers.api.services.work.description import sql_list
-from fournines.layers.api.tenant_work import facts, guard, pauses
+from fournines.layers.api.tenant_work import facts, pauses, watchdog
 from fournines.layers.departure import Departure
 from fournines.layers.layer import Site
 
@@ -86,11 +86,11 @@ def forget(site: Site, departure: Departure) -> Work:
 
 def _settle(site: Site, departure: Departure) -> Work:
     controllers, work = departure.split(departure.before.controllers), Work()
-    if not guard.is_installed(site.cluster):
+    if not watchdog.is_installed(site.cluster):
         return work
     for name in controllers.names:
-        requests = [guard.settle_request(name)]
-        if not departure.returns and guard.runs_unit(site.cluster, VOLUME_UNIT):
+        requests = [watchdog.settle_request(name)]
+        if not departure.returns and watchdog.runs_unit(site.cluster, VOLUME_UNIT):
             adopt = _ADOPT_VOLUMES.format(host=name, staying=sql_list(controllers.staying))
             requests.append(facts.sql(adopt))
         work = work.then(Work((Step(

@@ -20,7 +20,7 @@ from fournines.layers.api.node.nova_host import HELD, REASON
 from fournines.layers.api.services import nova
 from fournines.layers.api.services.work.cinder import BACKUP_UNIT
 from fournines.layers.api.services.work.nova import COMPUTE_UNIT
-from fournines.layers.api.tenant_work import facts, guard
+from fournines.layers.api.tenant_work import facts, watchdog
 from fournines.layers.api.tenant_work.facts import AboutWork, WorkFacts
 from fournines.layers.layer import Site
 
@@ -84,7 +84,7 @@ def _disable_backups(host: str, reason: str) -> tuple[Request, ...]:
     return (facts.sql(f"UPDATE cinder.services SET disabled = 1, disabled_reason = '{reason}'"
                       f" WHERE {_BACKUP_SERVICES} AND host = '{host}'"
                       f" AND (disabled = 0 OR disabled_reason = '{HELD}') AND EXISTS ({others})"),
-            Run(("systemctl", "start", guard.DIVERT_UNIT.format(host)), timeout_s=_DIVERT_S, check=False))
+            Run(("systemctl", "start", watchdog.DIVERT_UNIT.format(host)), timeout_s=_DIVERT_S, check=False))
 
 
 def _enable_backups(host: str, reason: str) -> Request:
@@ -98,7 +98,7 @@ def _finished(controllers: tuple[str, ...], host: str, *units: str) -> Gate:
 
 
 def _pause(site: Site, unit: str, host: str) -> Pause:
-    controllers = tuple(sorted(site.controllers, key=lambda name: name == host))   # as the guard chooses
+    controllers = tuple(sorted(site.controllers, key=lambda name: name == host))   # as the watchdog chooses
     hold: dict[str, tuple[Request, ...]] = dict.fromkeys(controllers, ())
     release: dict[str, tuple[Request, ...]] = {}
     if unit == BACKUP_UNIT:
@@ -114,14 +114,14 @@ def _pause(site: Site, unit: str, host: str) -> Pause:
 def controller_units(site: Site) -> tuple[str, ...]:
     """The controllers' units whose work is waited for."""
     units = dict.fromkeys(listing.unit for listing in facts.listings(site.cluster))
-    return tuple(unit for unit in units if guard.runs_unit(site.cluster, unit))
+    return tuple(unit for unit in units if watchdog.runs_unit(site.cluster, unit))
 
 
 def contribute(site: Site) -> Contribution:
     """The pauses, and the step that enables what a killed run has left disabled."""
     cluster, controllers = site.cluster, site.controllers
     hosts = dict.fromkeys(controller_units(site), controllers)
-    has_backups, has_nova = BACKUP_UNIT in hosts, guard.runs_unit(cluster, nova.UNIT)
+    has_backups, has_nova = BACKUP_UNIT in hosts, watchdog.runs_unit(cluster, nova.UNIT)
     if has_nova:
         hosts[COMPUTE_UNIT] = tuple(node.name for node in cluster.with_role(COMPUTE))
     pauses = {unit: {host: _pause(site, unit, host) for host in names} for unit, names in hosts.items()}

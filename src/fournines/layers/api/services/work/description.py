@@ -36,7 +36,7 @@ moved since. A message that a daemon has acknowledged is lost with it, and no ro
 
 @dataclass(frozen=True, slots=True)
 class Rule:
-    """One change that the work guard makes for a dead controller."""
+    """One change that the work watchdog makes for a dead controller."""
 
     name: str
     """The kind of resource, for the log."""

@@ -1,4 +1,4 @@
-"""Install ``node/work_guard.py`` on every controller of a cloud whose daemons record heartbeats."""
+"""Install ``node/work_watchdog.py`` on every controller of a cloud whose daemons record heartbeats."""
 
 from __future__ import annotations
 
@@ -24,10 +24,10 @@ from fournines.layers.layer import Site
 from fournines.layers.retired_units import retire
 from fournines.layers.shipped_library import library, script
 
-UNIT, SCRIPT = "fournines-work-guard.service", "/usr/lib/fournines/work_guard.py"
-SETTINGS = "/etc/fournines/work-guard.json"
+UNIT, SCRIPT = "fournines-work-watchdog.service", "/usr/lib/fournines/work_watchdog.py"
+SETTINGS = "/etc/fournines/work-watchdog.json"
 DIVERT_UNIT, CINDER_SCRIPT = "fournines-divert-backups@{}.service", "/usr/lib/fournines/cinder_work.py"
-RUNS = "api.work_guard"
+RUNS = "api.work_watchdog"
 _FORMER_UNIT = "fournines-stack-guard.service"
 _MODULES = ("heartbeats", "heat_stacks", "rbd_watchers")
 _SOCKET = "/run/mysqld/mysqld.sock"
@@ -35,7 +35,7 @@ _READY_S, _SETTLE_S = 20.0, 600.0
 
 
 def is_installed(cluster: Cluster) -> bool:
-    """Whether the cluster's controllers run the guard."""
+    """Whether the cluster's controllers run the watchdog."""
     return any(service.work.heartbeats for service in chosen(cluster))
 
 
@@ -84,7 +84,7 @@ def _settings(site: Site, node: Node) -> dict[str, object]:
 
 
 def _divert_unit(site: Site) -> NodeFile:
-    """It ends after an hour, and the guard starts it again with the passwords and code of that time."""
+    """It ends after an hour, and the watchdog starts it again with the passwords and code of that time."""
     document = systemd.document({
         "Unit": {"Description": "Keeps Cinder's backups away from %i (written by Fournines)"},
         "Service": {"Type": "notify", "User": "cinder", "Group": "cinder", "WorkingDirectory": "~",
@@ -94,7 +94,7 @@ def _divert_unit(site: Site) -> NodeFile:
 
 
 def _own_files(site: Site, node: Node) -> tuple[NodeFile, ...]:
-    """Those whose change restarts the guard."""
+    """Those whose change restarts the watchdog."""
     modules = (file for file in library(*_MODULES) if file.content)
     return (script("api", SCRIPT), *modules,
             NodeFile(SETTINGS, (json.dumps(_settings(site, node), indent=1) + "\n").encode(), 0o600),
@@ -103,7 +103,7 @@ def _own_files(site: Site, node: Node) -> tuple[NodeFile, ...]:
 
 
 def contribute(site: Site) -> Contribution:
-    """The guard starts once the services' tables exist."""
+    """The watchdog starts once the services' tables exist."""
     cluster, nodes = site.cluster, site.controllers
     if not is_installed(cluster):
         return Contribution()
@@ -116,11 +116,11 @@ def contribute(site: Site) -> Contribution:
         services=(Service(UNIT, nodes, paths, Gate(Fact(RUNS), _READY_S),
                           needs=procedures.before_start(cluster)),),
         steps=former.steps, probes=(active(RUNS, UNIT, nodes), *former.probes),
-        invariants=(Invariant("the work guard runs on every controller", OnEvery(nodes, Fact(RUNS)),
+        invariants=(Invariant("the work watchdog runs on every controller", OnEvery(nodes, Fact(RUNS)),
                               f"see journalctl -u {UNIT} on that node; then: fournines apply",
                               Severity.WARNING),))
 
 
 def settle_request(host: str) -> Run:
-    """Settle a departed controller's work. A cluster that an earlier version applied has no guard."""
+    """Settle a departed controller's work. A cluster that an earlier version applied has no watchdog."""
     return Run(("sh", "-c", 'test ! -e "$0" || exec "$0" "$@"', SCRIPT, SETTINGS, host), timeout_s=_SETTLE_S)

@@ -1,18 +1,18 @@
 #!/usr/bin/python3
 """Keep new work away from dead controllers, and settle the work that they left.
 
-    work_guard.py SETTINGS         watch until stopped
-    work_guard.py SETTINGS HOST    settle the work of a controller that is being removed or replaced
+    work_watchdog.py SETTINGS         watch until stopped
+    work_watchdog.py SETTINGS HOST    settle the work of a controller that is being removed or replaced
 
 A daemon acknowledges a message before it works on it. If it dies, no other daemon takes the work over, and
 the resource keeps a state in which its owner can neither use nor delete it.
 
 A controller is dead once all its daemons have missed heartbeats that other daemons did record, and it does
 not answer a connection. A daemon that only stops on a live controller cleans up when it starts again. The
-guard uses this node's database member, so it does nothing without quorum. Every survivor runs it, and each
+watchdog uses this node's database member, so it does nothing without quorum. Every survivor runs it, and each
 change is conditional, so it does not matter who is first.
 
-Installed as /usr/lib/fournines/work_guard.py. The services' descriptions give the queries and rules.
+Installed as /usr/lib/fournines/work_watchdog.py. The services' descriptions give the queries and rules.
 """
 
 from __future__ import annotations
@@ -86,7 +86,7 @@ def answers(address: str, port: int) -> bool:
     return True
 
 
-class Guard:
+class Watchdog:
     """The state between two polls."""
 
     def __init__(self, settings: Settings) -> None:
@@ -192,31 +192,31 @@ class Guard:
             self.log_once(str(error))
 
 
-def settle_departed(guard: Guard, settings: Settings, host: str) -> None:
+def settle_departed(watchdog: Watchdog, settings: Settings, host: str) -> None:
     """The operation has made sure that the host's daemons no longer run."""
-    silence = guard.silences().get(host)
+    silence = watchdog.silences().get(host)
     if silence is None:
         return
     if settings.divert_unit:
-        guard.run(("systemctl", "start", settings.divert_unit.format(host)))
+        watchdog.run(("systemctl", "start", settings.divert_unit.format(host)))
     end = time.monotonic() + ONE_RUN_S
     while time.monotonic() < end:
         time.sleep(POLL_S)
-        guard.settle(host, settings.dead_s, silence[1])
+        watchdog.settle(host, settings.dead_s, silence[1])
 
 
 def main(settings: str, host: str = "") -> None:
     """Watch until stopped. A lasting database error is logged once."""
     loaded = Settings(**json.loads(Path(settings).read_text(encoding="utf-8")))
-    guard = Guard(loaded)
+    watchdog = Watchdog(loaded)
     if host:
-        settle_departed(guard, loaded, host)
+        settle_departed(watchdog, loaded, host)
         return
     while True:
         try:
-            guard.poll()
+            watchdog.poll()
         except pymysql.MySQLError as error:
-            guard.log_once(f"cannot use this node's database: {error}")
+            watchdog.log_once(f"cannot use this node's database: {error}")
         time.sleep(POLL_S)
 
 
