@@ -24,7 +24,7 @@ RBD = "rbd --id cinder --pool volumes"
 
 
 def test_jobs_settle_while_the_controller_is_off_and_later_ones_succeed(plane: ControlPlane) -> None:
-    verdicts = job_verdicts(plane, "power-off-vip-holder", "--watch", "3m", "--job-pause", "3s")
+    verdicts = job_verdicts(plane, "power-off-vip-holder", "--watch", "2m")
     assert LATER_SUCCEED in verdicts
     assert any("interrupted settle" in question for question in verdicts)
 

@@ -22,6 +22,11 @@ from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane
 
 pytestmark = pytest.mark.on_lab("controllers", area="controllers-faults")
+HALF_DELETE = """
+{new, Q} = rabbit_amqqueue:declare(rabbit_misc:r(<<"/">>, queue, <<"NAME">>), true, false,
+                                   [{<<"x-queue-type">>, longstr, <<"quorum">>}], none, <<"test">>),
+ra:delete_cluster([{element(1, amqqueue:get_pid(Q)), Node} || Node <- rabbit_nodes:all()]).
+"""
 
 
 def logs_from_now(plane: ControlPlane, node: str, message: str) -> Callable[[], bool]:
@@ -178,3 +183,20 @@ def test_in_a_partial_partition_the_higher_priority_broker_continues(plane: Cont
     assert published["lost"] == 0
     assert published["gap_upper_s"] < apart_s
     plane.wait_healthy()
+
+
+@pytest.mark.only_on("2026.1", "2025.1")
+def test_the_watchdog_deletes_a_reply_queue_that_has_lost_its_replicas(plane: ControlPlane) -> None:
+    """That is what an expiry during a broker's outage leaves. Another client's queue is not touched."""
+    def queues() -> set[str]:
+        return set(on(plane.lab, "ctl1", "rabbitmqctl", "--silent", "list_queues", "name").split())
+
+    names = ("reply_half_deleted", "billing_half_deleted")
+    is_deleted = logs_from_now(plane, "ctl1", names[0])
+    for name in names:
+        on(plane.lab, "ctl1", "rabbitmqctl", "eval", HALF_DELETE.replace("NAME", name))
+    try:
+        eventually(lambda: is_deleted() and names[0] not in queues(), "it is deleted", 300)
+        assert names[1] in queues()
+    finally:
+        on(plane.lab, "ctl1", "rabbitmqctl", "delete_queue", names[1])

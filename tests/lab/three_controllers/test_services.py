@@ -177,3 +177,9 @@ def test_a_resource_agent_runs_the_real_service(plane: ControlPlane, agent: str,
     parameters = {"unit": unit, "url": f"http://192.168.42.11:{port}"}
     runs_the_real_service(plane.lab, "ctl1", agent, parameters)
     plane.wait_healthy()
+
+
+@pytest.mark.quick
+def test_glance_offers_no_import_by_url(plane: ControlPlane) -> None:
+    offered = plane.run("lab", "run", "--", "openstack", "image", "import", "info", "-fjson")
+    assert offered.data == {"import-methods": ["glance-direct", "copy-image"]}

@@ -102,7 +102,7 @@ def start_relay(cinder: Cinder, host: str) -> Any:
     serializer = importlib.import_module("cinder.objects.base").CinderObjectSerializer()
     server = cinder.messaging.get_rpc_server(
         cinder.rpc.TRANSPORT, cinder.messaging.Target(topic=TOPIC, server=host), [Relay(cinder, host)],
-        executor="threading", serializer=cinder.rpc.RequestContextSerializer(serializer))
+        serializer=cinder.rpc.RequestContextSerializer(serializer))
     server.start()
     return server
 

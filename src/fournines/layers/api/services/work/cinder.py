@@ -71,6 +71,9 @@ _RULES = (
     Rule("snapshot", "no backup runs, marked as available", _SNAPSHOTS,
          f"{_is('backing-up')} AND NOT {_backup('creating', 'snapshot_id')} AND {unchanged_for(60)}",
          _AVAILABLE),
+    # Cinder does not record who uploads a volume. An upload only reads it.
+    Rule("volume", "its upload is taken for lost, marked as usable", _VOLUMES,
+         f"{_is('uploading')} AND {INTERRUPTED}", _USABLE),
     # The members of a group have no row in workers. The owner cannot delete what is in error_deleting.
     Rule("volume", "no daemon works on it, marked as error", _VOLUMES,
          f"{_is('creating', 'deleting')} AND t.group_id IS NULL AND {_UNCLAIMED} AND NOT {_RESTORE_TARGET}"
@@ -97,7 +100,8 @@ _VOLUME_REPAIRS = (
             " WHERE volume_id = @id AND deleted = 0 AND (boot_index IS NULL OR boot_index <> 0)")),
 )
 _LISTINGS = (
-    Listing(VOLUME.name, _VOLUMES, _is(*VOLUME.transitional), host=_WORKER_HOST, unit=VOLUME_UNIT,
+    Listing(VOLUME.name, _VOLUMES, _is(*VOLUME.transitional), unit=VOLUME_UNIT,
+            host=f"IF(t.status IN ('uploading', 'retyping'), '*', {_WORKER_HOST})",
             slow=("downloading", "uploading", "retyping", "backing-up", "restoring-backup"),
             location="CONCAT(t.host, ' ', t.size)", repairs=_VOLUME_REPAIRS,
             advice="compare it with its back end, then run openstack volume set --state"),
