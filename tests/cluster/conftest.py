@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Literal
+from typing import ClassVar, Literal
 
 import pytest
 
@@ -16,12 +16,17 @@ EXAMPLES = Path(__file__).parents[2] / "examples"
 
 @dataclass(frozen=True, slots=True)
 class NoSettings:
-    """A layer without settings."""
+    """A layer without settings. The rules read these of the layers host and images."""
+
+    hosts: ClassVar[Mapping[str, object]] = {}
+    brick: ClassVar[str] = ""
 
 
 @dataclass(frozen=True, slots=True)
 class FirewallSettings:
     backend_clients: tuple[str, ...] = ()
+    api_clients: tuple[str, ...] = ()
+    metrics_clients: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -110,6 +115,8 @@ class ApiSettings:
     pattern: Literal["active-active", "active-passive"] = "active-active"
     vip: str = ""
     region: str = "RegionOne"
+    volume_backends: ClassVar[Mapping[str, object]] = {}
+    ldap_domains: ClassVar[Mapping[str, object]] = {}
 
 
 @pytest.fixture(scope="session")

@@ -25,7 +25,7 @@ def advised(three_controllers: Path, specs: Mapping[str, type], tmp_path: Path) 
             assert before in text
             text = text.replace(before, after)
         (tmp_path / "cluster.yaml").write_text(with_firewall(text))
-        return advice(load(tmp_path / "cluster.yaml", {**specs, "firewall": specs["host"]}))
+        return advice(load(tmp_path / "cluster.yaml", specs))
     return of
 
 

@@ -15,6 +15,7 @@ from fournines.cluster.document import Data, Path, Problem
 from fournines.cluster.notation import Wrong, parse_address, parse_network
 from fournines.cluster.platforms import parse_distro, parse_release
 from fournines.cluster.schema import NEWER_NODE_KEYS, USUAL_DOMAINS, NodeSection, is_network_address
+from fournines.cluster.specs import Specs
 from fournines.cluster.topology import CONTROLLER, ROLES
 from fournines.cluster.wording import closest, proposal, thing
 
@@ -73,6 +74,11 @@ class Draft:
     distro: str = ""
     routed: Mapping[str, tuple[IPv4Network | None, ...]] = field(default_factory=dict)
     """The further subnets of each network."""
+
+    @property
+    def specs(self) -> Specs:
+        """The layers' settings with their types. An invalid layer counts as absent."""
+        return Specs(self.layers)
 
     def is_invalid(self, layer: str) -> bool:
         """Whether the file has the layer, with settings that could not be read."""

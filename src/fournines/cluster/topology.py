@@ -8,6 +8,7 @@ from functools import cached_property
 from ipaddress import IPv4Address, IPv4Network
 from typing import Any, TypeVar
 
+from fournines.cluster.specs import Specs
 from fournines.cluster.tls.settings import Stage as Stage  # re-exported for the layers
 from fournines.cluster.tls.settings import Tls
 from fournines.distros import Platform, platform_of
@@ -197,6 +198,11 @@ class Cluster:
         found, pins = platform_of(self.release, self.distro), self.wheels.pins
         pinned = found.release.pinned
         return Platform(found.distribution, pinned(pins)) if pins and pinned else found
+
+    @cached_property
+    def specs(self) -> Specs:
+        """The layers' settings with their types. Not for a recorded cluster, which has plain data."""
+        return Specs(self.layers)
 
     def node(self, name: str) -> Node:
         """The node with that name. Raises KeyError if there is none."""

@@ -160,9 +160,9 @@ def _services(cluster: Cluster) -> list[ModelService]:
 
 
 def _fences(cluster: Cluster) -> list[Fence]:
-    devices = getattr(cluster.layers.get("membership"), "fencing", ())
+    devices = cluster.specs.membership.fencing
     voters = tuple(node.name for node in cluster.voters)
-    if devices == "lab":
+    if isinstance(devices, str):   # the lab's BMC
         return [Fence(name, Hangs.ELSEWHERE) for name in voters]
     return [Fence(target, _hangs(device.agent)) for device in devices for target in tuple(device.nodes)
             or voters]

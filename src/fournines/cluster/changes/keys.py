@@ -44,12 +44,12 @@ def _moves_members(edit: Edit) -> bool:
 
 
 def _is_external(edit: Edit) -> bool:
-    network = edit.old.networks.get(getattr(edit.old.layers.get("ovn"), "external_network", ""))
+    network = edit.old.networks.get(edit.old.specs.ovn.external_network)
     return network is not None and network.cidr == edit.former.cidr
 
 
 def _has_osds(cluster: Cluster) -> bool:
-    return "ceph" in cluster.layers and not getattr(cluster.layers["ceph"], "external", None)
+    return "ceph" in cluster.layers and not cluster.specs.ceph.external
 
 
 def _loses(*roles: str) -> Callable[[Edit], object]:

@@ -25,7 +25,7 @@ _OWN_SECTIONS = {"cinder": ("ceph",), "glance": ("ceph",)}
 
 def services_of(cluster: Cluster) -> tuple[str, ...]:
     """The projects that the cluster runs: ``ceilometer`` for the service ``ceilometer-central``."""
-    return tuple(name.partition("-")[0] for name in getattr(cluster.layers.get("api"), "services", ()))
+    return tuple(name.partition("-")[0] for name in cluster.specs.api.services)
 
 
 def placed(cluster: Cluster) -> Iterator[tuple[Path, Node | None, ServiceOption]]:
@@ -110,7 +110,7 @@ def _unknown(cluster: Cluster, path: Path, node: Node | None, option: ServiceOpt
     options, bit = options_of(service, listed), release_bit(listed)
     known = [each for each, bits in options.known.get(section, {}).items() if bits & bit]
     siblings = [each for each in (*cluster.config, *(node.config if node else ())) if each.service == service]
-    backends = getattr(cluster.layers["api"], "volume_backends", ()) if service == "cinder" else ()
+    backends = cluster.specs.api.volume_backends if service == "cinder" else ()
     if section in (*_own_sections(service, siblings), *backends):
         known = [*options.names, *login()]
     elif not known:

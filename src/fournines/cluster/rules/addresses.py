@@ -55,7 +55,7 @@ def _routed_subnet(draft: Draft, name: str, address: IPv4Address) -> IPv4Network
 def _gateways(draft: Draft) -> Iterator[Problem]:
     owners = {address: f"VIP {name}" for name, address in draft.vips.items() if address is not None}
     owners |= _node_address_owners(draft)
-    external = getattr(draft.layers.get("ovn"), "external_network", "")
+    external = draft.specs.ovn.external_network
     for name, address in draft.gateways.items():
         path = ("networks", name, "gateway")
         network = draft.networks[name]

@@ -22,10 +22,17 @@ def firewall_errors(cluster: Cluster) -> Iterator[Problem]:
         "metrics_clients": "" if any(getattr(settings, "metrics", False) for settings in layers.values())
         else "neither loadbalancer nor messaging has metrics: true",
     }
+    clients = _client_lists(cluster)
     for name, reason in unused.items():
-        if reason and getattr(layers.get("firewall"), name, None):
+        if reason and clients[name]:
             yield Problem(("layers", "firewall", name), f"{name} of layer firewall has no effect, because "
                           f"{reason}", f"remove {name}", at_key=True)
+
+
+def _client_lists(cluster: Cluster) -> dict[str, tuple[str, ...]]:
+    firewall = cluster.specs.firewall
+    return {"backend_clients": firewall.backend_clients, "api_clients": firewall.api_clients,
+            "metrics_clients": firewall.metrics_clients}
 
 
 def firewall_warnings(cluster: Cluster) -> Iterator[Problem]:
@@ -44,10 +51,10 @@ def firewall_warnings(cluster: Cluster) -> Iterator[Problem]:
 
 def _wide_client_lists(cluster: Cluster, backends: list[str]) -> Iterator[Problem]:
     """Entries that admit the Internet, or the tenants' instances."""
-    external = cluster.networks.get(getattr(cluster.layers.get("ovn"), "external_network", ""))
+    external = cluster.networks.get(cluster.specs.ovn.external_network)
     for name, ports in (("backend_clients", ", ".join(backends)), ("api_clients", "the internal APIs"),
                         ("metrics_clients", "the metrics")):
-        for index, entry in enumerate(getattr(cluster.layers.get("firewall"), name, ())):
+        for index, entry in enumerate(_client_lists(cluster)[name]):
             network = IPv4Network(entry)
             if network.prefixlen < _SHORTEST_PREFIX:
                 clients = "a large part of the Internet" if network.prefixlen else "every address"

@@ -20,7 +20,7 @@ _UNSTABLE_DISK = re.compile(r"/dev/((sd|vd|xvd|hd)[a-z]+\d*|nvme\d+n\d+(p\d+)?|d
 
 def hardware_risks(cluster: Cluster) -> Iterator[Problem]:
     """The problems of all fencing devices and volumes."""
-    devices: Any = getattr(cluster.layers.get("membership"), "fencing", ())
+    devices = cluster.specs.membership.fencing
     for index, device in enumerate(() if isinstance(devices, str) else devices):
         path = ("layers", "membership", "fencing", index)
         yield from _unknown_agent(cluster, device.agent, path)
@@ -56,9 +56,10 @@ def _parameter(agent: str, written: str, value: str, path: Path) -> Iterator[Pro
 
 
 def _unstable_disks(cluster: Cluster) -> Iterator[Problem]:
-    for layer, setting, when in (("san", "volumes", "on another node or after a reboot"),
-                                 ("storage", "resources", "after a reboot")):
-        for index, volume in enumerate(getattr(cluster.layers.get(layer), setting, ())):
+    for layer, setting, volumes, when in (
+            ("san", "volumes", cluster.specs.san.volumes, "on another node or after a reboot"),
+            ("storage", "resources", cluster.specs.storage.resources, "after a reboot")):
+        for index, volume in enumerate(volumes):
             if _UNSTABLE_DISK.fullmatch(volume.disk):
                 yield Problem(("layers", layer, setting, index, "disk"),
                               f"{volume.disk} of volume {volume.name} can be another disk {when}",

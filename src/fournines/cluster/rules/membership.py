@@ -39,7 +39,7 @@ def membership(draft: Draft) -> Iterator[Problem]:
 def _votes(draft: Draft, controllers: int) -> Iterator[Problem]:
     """The number of votes, an arbitrator's included, must be odd. Two members alone are the exception,
     because fencing decides between them."""
-    elsewhere = getattr(draft.layers["membership"], "arbitrator", "")
+    elsewhere = draft.specs.membership.arbitrator
     nodes = [node for node in draft.nodes if node.arbitrator]
     for node in nodes[0 if elsewhere else 1:]:
         yield Problem((*node.path, "arbitrator"), f"{called(node)} is a second arbitrator beside "
@@ -68,7 +68,7 @@ def _votes(draft: Draft, controllers: int) -> Iterator[Problem]:
 def _fencing(draft: Draft) -> Iterator[Problem]:
     """Every node can be powered off by a device."""
     settings = draft.layers["membership"]
-    devices = getattr(settings, "fencing", ())
+    devices = draft.specs.membership.fencing
     if settings is None or isinstance(devices, str):
         return
     if not devices:
@@ -78,7 +78,7 @@ def _fencing(draft: Draft) -> Iterator[Problem]:
                       "{NAME: {ip: ADDRESS}}, secrets: {password: bmc}}]; in a lab, fencing: lab",
                       at_key=True)
         return
-    remote = getattr(draft.layers.get("instances"), "recover", False) or draft.is_invalid("instances")
+    remote = draft.specs.instances.recover or draft.is_invalid("instances")
     names = [node.name for node in draft.nodes
              if node.name and (node.has(CONTROLLER) or (remote and node.has(COMPUTE)))]
     for index, device in enumerate(devices):
@@ -120,7 +120,7 @@ def _watchdog(draft: Draft, devices: Any, names: list[str]) -> Iterator[Problem]
         path = ("layers", "membership", "fencing", index)
         if watchdog.agent != WATCHDOG:
             continue
-        arbitrated = getattr(draft.layers["membership"], "arbitrator", "") or any(
+        arbitrated = draft.specs.membership.arbitrator or any(
             node.arbitrator for node in draft.nodes)
         if len(names) == 2 and not arbitrated:
             yield Problem(path, "two nodes both keep quorum in a partition, so neither watchdog would reset "

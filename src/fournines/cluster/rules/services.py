@@ -17,15 +17,15 @@ _LOCAL_IMAGES_RULE = "GLA001"
 
 def incomplete_services(cluster: Cluster) -> Iterator[Problem]:
     """One problem for each such service."""
-    services = getattr(cluster.layers.get("api"), "services", ())
+    services = cluster.specs.api.services
     layers, path = cluster.layers.keys(), ("layers", "api", "services")
     unsupported = cluster.platform.release.unsupported_layers
     if "glance" in services and len(cluster.controllers) > 1 and not _shares_images(cluster):
         yield Problem(path, "glance has no shared store, so an image exists only on the controller that "
                       "received it", "add images: {} under layers. If you mount shared storage on "
                       f"{IMAGES_MOUNT} yourself, accept {_LOCAL_IMAGES_RULE} under audit")
-    api = cluster.layers.get("api")
-    if "cinder" in services and "ceph" not in layers and not getattr(api, "volume_backends", None):
+    api = cluster.specs.api
+    if "cinder" in services and "ceph" not in layers and not api.volume_backends:
         yield Problem(path, "cinder has only its API, without cinder-scheduler and cinder-volume, so no "
                       "volume can be created",
                       f"run them yourself, or use release {PLATFORMS[0].release.name} with the layers ceph "
@@ -34,15 +34,15 @@ def incomplete_services(cluster: Cluster) -> Iterator[Problem]:
     if "neutron" in services and not layers & {"network", "ovn"}:
         yield Problem(path, "neutron has only its API, without agents, so its networks carry no traffic",
                       f"add the layer {'network' if 'ovn' in unsupported else 'ovn'}")
-    if "spice" in getattr(cluster.layers.get("compute"), "consoles", ()) and "firewall" not in layers:
+    if "spice" in cluster.specs.compute.consoles and "firewall" not in layers:
         yield Problem(("layers", "compute", "consoles"), "SPICE has no authentication on the computes, so "
                       "any host in the management network can open an instance's console",
                       "add firewall: {} under layers")
-    if cluster.remote_nodes and getattr(cluster.layers.get("compute"), "disks", "") == "local":
+    if cluster.remote_nodes and cluster.specs.compute.disks == "local":
         yield Problem(("layers", "compute", "disks"), "instance recovery cannot bring back a local disk: it "
                       "rebuilds such an instance from its image, and only its volumes keep their data",
                       "boot the instances that matter from volumes, or write disks: ceph")
-    for name, domain in getattr(api, "ldap_domains", {}).items():
+    for name, domain in api.ldap_domains.items():
         if not domain.is_encrypted:
             yield Problem(("layers", "api", "ldap_domains", name, "urls"),
                           f"the passwords of domain {name} would cross the network in plain text",

@@ -6,7 +6,8 @@ from collections.abc import Iterator
 from ipaddress import IPv4Address
 from pathlib import PurePosixPath
 
-from fournines.cluster.document import Problem
+from fournines.cluster.document import Path, Problem
+from fournines.cluster.specs import Volume
 from fournines.cluster.topology import Cluster
 
 # A mount on one of these, or on a directory above one, hides what a node needs to run or to be managed.
@@ -26,9 +27,11 @@ def system_risks(cluster: Cluster) -> Iterator[Problem]:
 
 
 def _mounts(cluster: Cluster) -> Iterator[Problem]:
-    volumes = [(("layers", layer, setting, index, "mount"), volume)
-               for layer, setting in (("san", "volumes"), ("storage", "resources"))
-               for index, volume in enumerate(getattr(cluster.layers.get(layer), setting, ()))]
+    volumes: list[tuple[Path, Volume]] = []
+    for layer, setting, listed in (("san", "volumes", cluster.specs.san.volumes),
+                                   ("storage", "resources", cluster.specs.storage.resources)):
+        for index, volume in enumerate(listed):
+            volumes.append((("layers", layer, setting, index, "mount"), volume))
     for path, volume in volumes:
         if any(directory.is_relative_to(volume.mount) for directory in _SYSTEM_DIRECTORIES):
             yield Problem(path, f"volume {volume.name} is mounted over {volume.mount}, and hides the "
@@ -43,7 +46,7 @@ def _mounts(cluster: Cluster) -> Iterator[Problem]:
 
 def _drbd_ports(cluster: Cluster) -> Iterator[Problem]:
     ssh = {_SSH_PORT, *(node.reach.port for node in cluster.controllers)}
-    for index, volume in enumerate(getattr(cluster.layers.get("storage"), "resources", ())):
+    for index, volume in enumerate(cluster.specs.storage.resources):
         if volume.port in ssh or volume.port < _FIRST_UNPRIVILEGED_PORT:
             owner = "the port of SSH" if volume.port in ssh else "reserved for system services"
             yield Problem(("layers", "storage", "resources", index, "port"),
@@ -53,7 +56,7 @@ def _drbd_ports(cluster: Cluster) -> Iterator[Problem]:
 
 def _host_names(cluster: Cluster) -> Iterator[Problem]:
     """Resolvers ignore case, and return the addresses of all lines with a name."""
-    entries = getattr(cluster.layers.get("host"), "hosts", {})
+    entries = cluster.specs.host.hosts
     owners = {name: (f"node {node.name}", node.management) for node in cluster.nodes for name in node.names}
     owners |= {vip.fqdn: (f"VIP {vip.name}", vip.address) for vip in cluster.vips.values() if vip.fqdn}
     owners |= dict.fromkeys(("localhost", "localhost.localdomain", "ip6-localhost", "ip6-loopback"),

@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import fields, is_dataclass
 from pathlib import PurePosixPath
-from typing import Any
 
 from fournines.cluster.config.combinations import missing_filters
 from fournines.cluster.config.names import name_warnings
@@ -74,14 +73,14 @@ def _mistakes(cluster: Cluster) -> Iterator[Problem]:
 
 
 def _hidden_brick(cluster: Cluster) -> Iterator[Problem]:
-    brick = getattr(cluster.layers.get("images"), "brick", "")
+    brick = cluster.specs.images.brick
     if PurePosixPath(brick).is_relative_to(IMAGES_MOUNT):
         yield Problem(("layers", "images", "brick"), f"brick {brick} is inside {IMAGES_MOUNT}, where its "
                       "volume is mounted", "write a directory elsewhere, such as /srv/fournines/images")
 
 
 def _bmcs_without_address(cluster: Cluster) -> Iterator[Problem]:
-    devices: Any = getattr(cluster.layers.get("membership"), "fencing", ())
+    devices = cluster.specs.membership.fencing
     for index, device in enumerate(() if isinstance(devices, str) else devices):
         missing = [name for name in device.nodes or (node.name for node in cluster.controllers)
                    if not _BMC_ADDRESS & {*device.parameters, *device.nodes.get(name, {})}]
