@@ -267,6 +267,7 @@ def test_2026_2_follows_2026_1_and_a_rollback_returns_to_its_pins(cloud, capsys)
     assert run("upgrade", "--yes", "--stop-after-first") == 0
     assert {restart.partition("-")[0] for restart in cloud.restarts()} == {
         "keystone ctl1", "glance", "placement", "cinder"}
+    assert "the upgrade check of glance is left out" in capsys.readouterr().err
     assert run("upgrade", "--yes", "--rollback") == 0
     assert settings() == before
 

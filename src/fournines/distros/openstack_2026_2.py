@@ -34,6 +34,8 @@ def _release(pins: tuple[Wheel, ...]) -> Release:
         renamed={**before.renamed, ("DEFAULT", "api_workers"): "", ("oslo_policy", "enforce_scope"): ""},
         # Neutron's maintenance worker converts each router's gateways in OVN to an HA chassis group.
         cannot_return=("neutron",),
+        # It reads enabled_backends without registering that option. It checks nothing newer than Wallaby.
+        broken_checks=("glance",),
         upgrades_from={"2026.1": before.projects})
 
 

@@ -69,6 +69,8 @@ class Release:
     """Whether Keystone is offered with LDAP domains and OpenID Connect."""
     cannot_return: Names = ()
     """The services with ``can_return`` that write, in this release, what the one before cannot read."""
+    broken_checks: Names = ()
+    """The services whose ``upgrade check`` crashes whatever the configuration. An upgrade leaves it out."""
 
     @property
     def projects(self) -> Names:

@@ -191,6 +191,9 @@ async def _check(context: Context) -> None:
     node = context.site.controllers[0]
     requests = [each for layer in migrations(context) if layer.checks for each in layer.checks(context.site)]
     for request in requests:
+        if request.user in context.site.release.broken_checks:
+            context.notice(f"the upgrade check of {request.user} is left out: it is broken in this release")
+            continue
         [reply] = await context.nodes[node].ask([request])
         done = reply if isinstance(reply, dict) else {"stderr": getattr(reply, "reason", "")}
         name = " ".join([word for word in request.argv if not word.startswith("--")][-3:])
