@@ -8,6 +8,7 @@ from functools import cached_property
 from ipaddress import IPv4Address, IPv4Network
 from typing import Any, TypeVar
 
+from fournines.cluster.specs import Specs
 from fournines.cluster.tls.settings import Stage as Stage  # re-exported for the layers
 from fournines.cluster.tls.settings import Tls
 from fournines.distros import Platform, platform_of
@@ -90,6 +91,8 @@ class ServiceOption:
     section: str
     name: str
     value: OptionValue
+    group: str = ""
+    """The group from which a node has it."""
 
     def __str__(self) -> str:
         return f"[{self.section}] {self.name} of {self.service}"
@@ -113,6 +116,8 @@ class Node:
     """Its own interface names, by network or provider network."""
     fqdn: str = ""
     """Its name with the domain, if the file gives one."""
+    groups: tuple[str, ...] = ()
+    """The groups whose settings it has."""
 
     @property
     def names(self) -> tuple[str, ...]:
@@ -196,6 +201,8 @@ class Cluster:
     policies: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
     """The operator's oslo.policy rules, by service and rule name."""
     wheels: Wheels = Wheels()
+    groups: tuple[str, ...] = ()
+    """The names of the groups of nodes."""
 
     @cached_property
     def platform(self) -> Platform:
@@ -203,6 +210,11 @@ class Cluster:
         found, pins = platform_of(self.release, self.distro), self.wheels.pins
         pinned = found.release.pinned
         return Platform(found.distribution, pinned(pins)) if pins and pinned else found
+
+    @cached_property
+    def specs(self) -> Specs:
+        """The layers' settings with their types. Not for a recorded cluster, which has plain data."""
+        return Specs(self.layers)
 
     def node(self, name: str) -> Node:
         """The node with that name. Raises KeyError if there is none."""

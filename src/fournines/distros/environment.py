@@ -19,11 +19,13 @@ INSTALLER = "installer"
 
 
 class Wheel(NamedTuple):
-    """One file of a package index."""
+    """One file of a package index, or of the operator's."""
 
     name: str
     version: str
     sha256: str
+    file: str = ""
+    """Its path on the workstation, if it does not come from the index."""
 
     def __str__(self) -> str:
         return f"{self.name}=={self.version} --hash=sha256:{self.sha256}"
@@ -46,11 +48,20 @@ class Part:
     """Texts by path. Those in ``{root}/bin`` are programs."""
     commands: tuple[Names, ...] = ()
     """What root runs last. They must be safe to repeat."""
+    extends: str = ""
+    """For a plugin, which has no user: the service that loads it."""
+
+    @property
+    def service(self) -> str:
+        """The service that runs its code."""
+        return self.extends or self.user
 
 
 @dataclass(frozen=True)
 class Environment:
-    """Another lock, pin or part gives another directory, so a running service never sees its code change."""
+    """Another lock, pin or part gives another directory, so a running service never sees its code change.
+
+    A service's files name a link of its own, see ``root_of``. So it restarts only if its own code differs."""
 
     release: str
     """Its lock is ``RELEASE/wheels.lock`` beside this module. scripts/openstack_lock writes it."""
@@ -59,13 +70,19 @@ class Environment:
     glibc: int
     """The minor version of the distribution's C library."""
     series: Mapping[str, str]
-    """For the script: the versions of the projects that upstream's constraints leave open."""
+    """The versions that belong to the release, of the projects that upstream's constraints leave open."""
     parts: Mapping[str, Part]
     borrowed: Mapping[str, Names]
     """The projects that do not come from the index, each with the patterns of the distribution's files that
     are linked into the environment instead."""
     pins: tuple[Wheel, ...] = ()
     """The operator's replacements for wheels of the lock."""
+    library_series: Mapping[str, str] = field(default_factory=dict)
+    """The first numbers of the versions of those libraries whose fixes change more than the third number."""
+
+    def series_of(self, library: str, version: str) -> str:
+        """The first numbers that this version of a library shares with its bug-fix releases: ``17.3``."""
+        return self.library_series.get(library, ".".join(version.split(".")[:2]))
 
     @cached_property
     def _lock(self) -> str:
@@ -75,8 +92,28 @@ class Environment:
     @cached_property
     def root(self) -> str:
         """Its directory on the nodes."""
-        inputs = repr((self._lock, self.parts, self.borrowed, sorted(self.pins)))
-        return f"{self.link}-{hashlib.sha256(inputs.encode()).hexdigest()[:8]}"
+        return f"{self.link}-{_digest(self._lock, self.parts, self.borrowed, sorted(map(str, self.pins)))}"
+
+    def root_of(self, service: str) -> str:
+        """A link whose name covers only the service's own wheels and parts. It never changes its target,
+        which is the first directory on the node that had them."""
+        return self.service_roots[service]
+
+    @cached_property
+    def service_roots(self) -> Mapping[str, str]:
+        """``root_of`` for every service."""
+        roots = {}
+        for service in dict.fromkeys(part.service for part in self.parts.values()):
+            names = self.parts_of(service)
+            wheels = self.wheels(names) if self._lock else ()
+            digest = _digest([wheel.sha256 for wheel in wheels], [self.parts[name] for name in names],
+                             self.python, self.borrowed)
+            roots[service] = f"{self.link}-{service}-{digest}"
+        return roots
+
+    def site_of(self, service: str) -> str:
+        """The site-packages below ``root_of``."""
+        return self.site.replace(self.root, self.root_of(service))
 
     @property
     def link(self) -> str:
@@ -107,6 +144,10 @@ class Environment:
                 found[name] = Wheel(name, version, sha256), tuple(needs.split())
         return found
 
+    def parts_of(self, service: str) -> Names:
+        """The parts whose code a service may run, on any node."""
+        return tuple(name for name, part in self.parts.items() if part.service == service)
+
     def wheels(self, parts: Iterable[str]) -> tuple[Wheel, ...]:
         """Those that a node with these parts needs."""
         left, names = [INSTALLER, *(name for part in parts for name in self.parts[part].projects)], set()
@@ -114,8 +155,15 @@ class Environment:
             if (name := left.pop()) not in names and name not in self.borrowed:
                 names.add(name)
                 left += self.locked[name][1]
-        pins = {each.name: each for each in self.pins}
-        return tuple(pins.get(name, self.locked[name][0]) for name in sorted(names))
+        return tuple(map(self.wheel, sorted(names)))
+
+    def wheel(self, project: str) -> Wheel:
+        """The project's pin, or else its wheel in the lock."""
+        return next((pin for pin in self.pins if pin.name == project), self.locked[project][0])
+
+
+def _digest(*inputs: object) -> str:
+    return hashlib.sha256(repr(inputs).encode()).hexdigest()[:8]
 
 
 def split(names: Iterable[str]) -> tuple[Names, Names]:

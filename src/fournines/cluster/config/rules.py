@@ -25,16 +25,17 @@ _OWN_SECTIONS = {"cinder": ("ceph",), "glance": ("ceph",)}
 
 def services_of(cluster: Cluster) -> tuple[str, ...]:
     """The projects that the cluster runs: ``ceilometer`` for the service ``ceilometer-central``."""
-    return tuple(name.partition("-")[0] for name in getattr(cluster.layers.get("api"), "services", ()))
+    return tuple(name.partition("-")[0] for name in cluster.specs.api.services)
 
 
 def placed(cluster: Cluster) -> Iterator[tuple[Path, Node | None, ServiceOption]]:
-    """Each option with its path in the file, and its node if it is a node's own."""
+    """Each option with its path in the file, and its node if it is a node's own or a group's."""
     for option in cluster.config:
         yield ("config", option.service, option.section, option.name), None, option
     for index, node in enumerate(cluster.nodes):
         for option in node.config:
-            yield ("nodes", index, "config", option.service, option.section, option.name), node, option
+            owner: Path = ("groups", option.group) if option.group else ("nodes", index)
+            yield (*owner, "config", option.service, option.section, option.name), node, option
 
 
 def config_errors(cluster: Cluster) -> Iterator[Problem]:
@@ -44,10 +45,37 @@ def config_errors(cluster: Cluster) -> Iterator[Problem]:
         key = (node and node.name, option.service, section_of(option.section), option.name)
         if key in seen:
             yield Problem(path, f"{option} is written twice", "write it once", at_key=True)
-        elif problem := (_misplaced(cluster, path, node, option) or _unknown(cluster, path, node, option)
+        elif problem := (_misplaced(cluster, path, node, option) or _unread(cluster, path, node, option)
                          or _wrong_value(path, option)):
             yield problem
         seen.add(key)
+
+
+def options_of_pins(cluster: Cluster) -> Iterator[Problem]:
+    """Warnings about the options that are accepted only because a pinned version may add them."""
+    for path, node, option in placed(cluster):
+        pins = _pins_that_may_add(cluster, option)
+        if pins and (problem := _unknown(cluster, path, node, option)):
+            guess = f"{problem.instead} Otherwise, " if problem.instead.endswith("?") else ""
+            yield Problem(path, f"without pins, {problem.what}; it is written for {', '.join(pins)}",
+                          f"{guess}if a pinned version has it, write {{unchecked: VALUE}}")
+
+
+def _unread(cluster: Cluster, path: Path, node: Node | None, option: ServiceOption) -> Problem | None:
+    return None if _pins_that_may_add(cluster, option) else _unknown(cluster, path, node, option)
+
+
+def _pins_that_may_add(cluster: Cluster, option: ServiceOption) -> list[str]:
+    """The lists of options are those of the lock. No pin brings an option's former name back."""
+    release = cluster.platform.release
+    if release.environment is None or not release.environment.pins:
+        return []
+    if option.name in options_of(option.service, release.options).moved.get(section_of(option.section), ()):
+        return []
+    environment = release.environment
+    wheels = environment.wheels(environment.parts_of(option.service))
+    return [f"{wheel.name} {wheel.version}" for wheel in wheels
+            if wheel.sha256 != environment.locked[wheel.name][0].sha256]
 
 
 def _misplaced(cluster: Cluster, path: Path, node: Node | None, option: ServiceOption) -> Problem | None:
@@ -82,7 +110,7 @@ def _unknown(cluster: Cluster, path: Path, node: Node | None, option: ServiceOpt
     options, bit = options_of(service, listed), release_bit(listed)
     known = [each for each, bits in options.known.get(section, {}).items() if bits & bit]
     siblings = [each for each in (*cluster.config, *(node.config if node else ())) if each.service == service]
-    backends = getattr(cluster.layers["api"], "volume_backends", ()) if service == "cinder" else ()
+    backends = cluster.specs.api.volume_backends if service == "cinder" else ()
     if section in (*_own_sections(service, siblings), *backends):
         known = [*options.names, *login()]
     elif not known:

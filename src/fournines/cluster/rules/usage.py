@@ -9,20 +9,24 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import fields, is_dataclass
 from pathlib import PurePosixPath
-from typing import Any
 
+from fournines.cluster.config.combinations import missing_filters
+from fournines.cluster.config.names import name_warnings
 from fournines.cluster.config.recovery import config_warnings
+from fournines.cluster.config.rules import options_of_pins
 from fournines.cluster.config.types import value_warnings
 from fournines.cluster.document import Problem, setting_name
 from fournines.cluster.rules.capacity import capacity_risks
 from fournines.cluster.rules.failure_domains import similar_domains
 from fournines.cluster.rules.firewall import firewall_errors, firewall_warnings
+from fournines.cluster.rules.groups import empty_groups
 from fournines.cluster.rules.hardware import hardware_risks
 from fournines.cluster.rules.interfaces import bridged_logins
 from fournines.cluster.rules.membership import BMC_AGENT
 from fournines.cluster.rules.services import IMAGES_MOUNT, incomplete_services
 from fournines.cluster.rules.system import system_risks
 from fournines.cluster.topology import INTERNAL, PUBLIC, Cluster
+from fournines.cluster.wheels import wheel_warnings
 from fournines.findings import Finding, Severity
 
 _LENIENT_RELEASE = "zed"
@@ -44,11 +48,13 @@ def usage_errors(cluster: Cluster) -> list[Problem]:
 
 def usage_warnings(cluster: Cluster) -> Iterator[Finding]:
     """The problems that are only reported."""
-    for problem in (*_mistakes(cluster), *_unused_networks(cluster), *incomplete_services(cluster),
-                    *firewall_warnings(cluster), *similar_domains(cluster), *system_risks(cluster),
-                    *hardware_risks(cluster), *config_warnings(cluster), *value_warnings(cluster),
-                    *capacity_risks(cluster), *bridged_logins(cluster)):
-        yield as_warning(problem)
+    problems = (*_mistakes(cluster), *_unused_networks(cluster), *incomplete_services(cluster),
+                *firewall_warnings(cluster), *similar_domains(cluster), *system_risks(cluster),
+                *hardware_risks(cluster), *config_warnings(cluster), *value_warnings(cluster),
+                *capacity_risks(cluster), *bridged_logins(cluster), *wheel_warnings(cluster),
+                *options_of_pins(cluster), *name_warnings(cluster), *missing_filters(cluster),
+                *empty_groups(cluster))
+    return map(as_warning, dict.fromkeys(problems))   # the members of a group have the same ones
 
 
 def as_warning(problem: Problem) -> Finding:
@@ -67,14 +73,14 @@ def _mistakes(cluster: Cluster) -> Iterator[Problem]:
 
 
 def _hidden_brick(cluster: Cluster) -> Iterator[Problem]:
-    brick = getattr(cluster.layers.get("images"), "brick", "")
+    brick = cluster.specs.images.brick
     if PurePosixPath(brick).is_relative_to(IMAGES_MOUNT):
         yield Problem(("layers", "images", "brick"), f"brick {brick} is inside {IMAGES_MOUNT}, where its "
                       "volume is mounted", "write a directory elsewhere, such as /srv/fournines/images")
 
 
 def _bmcs_without_address(cluster: Cluster) -> Iterator[Problem]:
-    devices: Any = getattr(cluster.layers.get("membership"), "fencing", ())
+    devices = cluster.specs.membership.fencing
     for index, device in enumerate(() if isinstance(devices, str) else devices):
         missing = [name for name in device.nodes or (node.name for node in cluster.controllers)
                    if not _BMC_ADDRESS & {*device.parameters, *device.nodes.get(name, {})}]
@@ -148,10 +154,13 @@ def _unused_fqdns(cluster: Cluster) -> Iterator[Problem]:
 
 def _unused_networks(cluster: Cluster) -> Iterator[Problem]:
     """A misnamed replication network would silently leave that traffic on management."""
-    used = {"management", *(vip.network for vip in cluster.vips.values())}
+    used = {"management", "replication", *(vip.network for vip in cluster.vips.values())}
     used |= {getattr(settings, name) for settings in cluster.layers.values()
              for name in dir(settings) if name.endswith("network")}
-    for name in cluster.networks if "replication" not in cluster.networks else ():
-        if name not in used:
+    for name in (name for name in cluster.networks if name not in used):
+        if "replication" in cluster.networks:
+            yield Problem(("networks", name), f"no layer or VIP uses network {name}, so it carries nothing",
+                          "remove it; services and Ceph's clients use management")
+        else:
             yield Problem(("networks", name), f"no layer or VIP uses network {name}, and replication runs "
                           "over management", "name it replication if it is meant for that")

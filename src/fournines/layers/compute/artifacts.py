@@ -97,7 +97,7 @@ def _nova_config(site: Site, spec: ComputeSpec, node: Node) -> ini.Document:
             **({"reserved_host_disk_mb": _RESERVED_DISK_MB} if spec.disks == "local" else {}),
             # 15 minutes instead of 3 for a boot volume, which Cinder must convert unless its image is raw.
             "block_device_allocate_retries": 300,
-            # Neutron's hash ring keeps a dead controller's workers for three minutes, and loses their share
+            # Neutron's hash ring keeps a dead controller's workers for 90 s, and loses their share
             # of the events that say that a port is up. OVN connects the port all the same.
             "vif_plugging_is_fatal": False,
             "vif_plugging_timeout": _PORT_EVENT_S,
@@ -192,12 +192,13 @@ def _metadata(site: Site, node: Node) -> tuple[NodeFile, ...]:
 def unit_file(site: Site, path: str, description: str, after: str,
               service: Mapping[str, systemd.Value], stops_before: tuple[str, ...] = ()) -> NodeFile:
     """Replaces Debian's unit, which starts after a local database and broker, and gives up on failure."""
+    project = path.rpartition("/")[2].partition("-")[0]
     document = systemd.document({
         "Unit": {"Description": f"{description} (written by Fournines)",
                  "After": " ".join(("network-online.target fournines-ovn-chassis.service", after,
                                     *stops_before)),
                  "Wants": f"network-online.target {after}", "StartLimitIntervalSec": 0},
-        "Service": {**service, **site.release.unit_settings, "Restart": "always", "RestartSec": 5,
+        "Service": {**service, **site.release.unit_settings_of(project), "Restart": "always", "RestartSec": 5,
                     "LimitNOFILE": 65535},
         "Install": {"WantedBy": "multi-user.target"},
     })
