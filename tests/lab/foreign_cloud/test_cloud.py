@@ -8,7 +8,7 @@ from collections.abc import Iterator
 import pytest
 
 from fournines.drills.checkers.jobs import NOTHING_LEFT
-from lab.cloud import cloud_up, openstack
+from lab.cloud import openstack
 from lab.controlplane import ControlPlane
 from lab.foreign_cloud.member import NAME, Member, assert_one_error, finish, member_of, read_until, rows_of
 
@@ -17,13 +17,7 @@ KINDS = ("server", "volume", "volume snapshot", "image", "network", "router", "p
 UNTIL_DONE = "until [ -e done ]; do sleep 1; done; rm done"
 NO_TENANT_PATHS = tuple(word for path in ("rpc", "server", "floating-ip", "volume", "transfer")
                         for word in ("--skip", path))
-
-
-@pytest.fixture(scope="module")
-def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
-    with cloud_up(tmp_path_factory.mktemp("cloud")) as made:
-        made.wait_healthy()
-        yield made
+pytestmark = pytest.mark.on_lab("cloud", area="foreign-cloud")
 
 
 @pytest.fixture(scope="module")

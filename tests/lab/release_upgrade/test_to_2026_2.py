@@ -1,20 +1,14 @@
-"""The cloud example moves from 2026.1 to 2026.2 under load. With ``-s``, it prints what failed."""
+"""The cloud example moves from 2026.1 to 2026.2 while tenants' jobs run."""
 
 from __future__ import annotations
-
-from collections.abc import Iterator
 
 import pytest
 
 from lab.cloud import BOOT_ID, create_instance, in_guest
-from lab.controlplane import EXAMPLE, ControlPlane, up_and_applied
+from lab.cloud_work.tenant import during, job_verdicts
+from lab.controlplane import ControlPlane
 
-
-@pytest.fixture(scope="module")
-def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
-    with up_and_applied(tmp_path_factory.mktemp("cloud"), EXAMPLE.with_name("cloud.yaml"),
-                        {"cluster: cloud": "cluster: hibiscus"}, reapply=False) as made:
-        yield made
+pytestmark = [pytest.mark.on_lab("cloud", area="cloud-to-2026.2"), pytest.mark.destroys_lab]
 
 
 def test_the_instance_and_the_clients_live_through_the_upgrade(plane: ControlPlane) -> None:
@@ -23,10 +17,10 @@ def test_the_instance_and_the_clients_live_through_the_upgrade(plane: ControlPla
     address = create_instance(plane)
     boot = in_guest(plane, address, BOOT_ID)
 
-    failed = plane.under_load("sed -i 's/^release: 2026.1/release: 2026.2/' cluster.yaml",
-                              "fournines upgrade --yes", timeout_s=7200)
+    job_verdicts(plane, *during("sed -i 's/^release: 2026.1/release: 2026.2/' cluster.yaml",
+                                "fournines upgrade --yes"), timeout_s=7200)
 
-    print(f"\nfailed requests: {failed}")
+    assert plane.run("repair", "--dry-run", "--older-than", "1m").code == 0
     assert in_guest(plane, address, BOOT_ID) == boot
     assert set(map(tuple, plane.run("status", "--json").data["releases"].values())) == {("2026.2",)}
     plane.assert_no_plan()

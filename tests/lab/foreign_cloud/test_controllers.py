@@ -1,4 +1,4 @@
-"""``drill observe`` on Zed with only Keystone and Glance, and a power drill as on real hosts."""
+"""``drill observe`` on three controllers, also of Zed, and a power drill as on real hosts."""
 
 from __future__ import annotations
 
@@ -9,16 +9,10 @@ from collections.abc import Iterator
 import pytest
 
 from fournines.lab.drivers.driver import Power
-from lab.controlplane import EXAMPLE, ControlPlane, up_and_applied
+from lab.controlplane import ControlPlane
 from lab.foreign_cloud.member import Member, finish, member_of, read_until, rows_of
 
-
-@pytest.fixture(scope="module")
-def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
-    with up_and_applied(tmp_path_factory.mktemp("zed"), EXAMPLE.with_name("three-controllers-zed.yaml"),
-                        {"cluster: demo": "cluster: foreignzed"}) as made:
-        made.wait_healthy()
-        yield made
+pytestmark = pytest.mark.on_lab("controllers", area="foreign-controllers")
 
 
 @pytest.fixture(scope="module")
