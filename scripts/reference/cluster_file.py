@@ -33,6 +33,7 @@ _IN_WORDS = {
     notation.INTERFACE_PATTERN: "interface name",
     notation.NODE_NAME_PATTERN: "name or DNS name",
     notation.USER_PATTERN: "user name",
+    notation.FENCE_AGENT_PATTERN: "name of a fence agent",
     notation.REASON_PATTERN: "text",
     notation.FQDN_PATTERN: "DNS name",
     notation.OVERRIDE_PATTERN: "duration, or an integer for a count",

@@ -125,3 +125,13 @@ def test_a_failing_invariant_degrades_the_cluster_and_is_shown_with_its_reason(c
 def test_without_any_node_the_state_is_unknown(cloud):
     state = cloud(["etcd", "ceph"], gone=cloud.nodes)
     assert (state.state, state.serves) == (State.UNKNOWN, False)
+
+
+def test_a_cloud_without_routers_has_no_active_gateway_and_no_outage():
+    opened = api.load(Path(__file__).parents[2] / "examples" / "cloud.yaml")
+    whole = opened.blueprint_with_placeholders()
+    gateway = tuple(role for role in whole.singletons if role.name == "active gateway")
+    blueprint = replace(whole, singletons=gateway, members=(), invariants=())
+    no_ports = Snapshot({node: {"ovn.gateway": False} for node in whole.nodes}, {})
+    found = status(opened.cluster, blueprint, no_ports)
+    assert (len(gateway), found.singletons, found.state) == (1, (), State.AVAILABLE)

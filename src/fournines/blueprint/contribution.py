@@ -159,6 +159,8 @@ class Singleton:
     """True on the node that has the role."""
     candidates: tuple[str, ...]
     """The nodes that may have it."""
+    is_optional: bool = False
+    """Whether it exists only while it has work. ``status`` leaves it out if no node has it."""
 
 
 @dataclass(frozen=True, slots=True)

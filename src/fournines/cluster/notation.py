@@ -20,6 +20,7 @@ FQDN_PATTERN = r"^([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\.)+[a-z]([a-z0-9-]{0,61}[a
 INTERFACE_PATTERN = r"^[A-Za-z0-9][A-Za-z0-9._-]{0,14}$"
 NODE_NAME_PATTERN = rf"{LABEL_PATTERN}|^(?=[a-z]){FQDN_PATTERN[1:]}"
 USER_PATTERN = r"^[a-z_][a-z0-9_-]{0,31}$"
+FENCE_AGENT_PATTERN = r"^fence_[a-z0-9_]+$"
 RULE_PATTERN = r"^[A-Z]{3}[0-9]{3}$"
 REASON_PATTERN = r"\S"
 OVERRIDE_PATTERN = r"^(-?[0-9]{1,9}|[0-9]{1,9}(\.[0-9]{1,6})?(ms|s|m|h))$"

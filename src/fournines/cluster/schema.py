@@ -204,7 +204,7 @@ class PowerSection(Section):
     """The BMCs through which drills switch power. The agent runs on your host. Without this section, drills
     use the first level of Pacemaker's fencing devices."""
 
-    agent: str = Field(pattern=r"^fence_[a-z0-9_]+$", description="A stock fence agent.",
+    agent: str = Field(pattern=notation.FENCE_AGENT_PATTERN, description="A stock fence agent.",
                        examples=["fence_redfish", "fence_ipmilan"])
     nodes: dict[str, dict[str, bool | int | str]] = Field(
         min_length=1, description="The nodes that may lose power, each with the agent's parameters for it.",

@@ -153,9 +153,13 @@ def status(cluster: Cluster, blueprint: Blueprint, snapshot: Snapshot) -> Status
     """Evaluate the blueprint's invariants, singleton roles and members against the snapshot."""
     members = tuple(_members(item, snapshot) for item in blueprint.members)
     gone = {node: why.reason for node, why in snapshot.gone.items()}
-    singletons = tuple(_singleton(singleton, snapshot) for singleton in blueprint.singletons)
+    singletons = []
+    for singleton in blueprint.singletons:
+        role = _singleton(singleton, snapshot)
+        if role.holders or role.unknown or not singleton.is_optional:
+            singletons.append(role)
     checked = verify(blueprint, snapshot)
-    return Status(blueprint.cluster, blueprint.nodes, gone, singletons, members,
+    return Status(blueprint.cluster, blueprint.nodes, gone, tuple(singletons), members,
                   tuple(_losses(cluster, members)),
                   tuple(_self_test(item, snapshot) for item in blueprint.self_tests), drained_nodes(snapshot),
                   _services(checked), _unmet(checked, required=True), _unmet(checked, required=False),

@@ -31,9 +31,9 @@ def test_jobs_settle_while_the_controller_is_off_and_later_ones_succeed(plane: C
 
 def leave_half_done(plane: ControlPlane, host: str, volumes: list[str], backup: str) -> None:
     """The rows that a controller has while it backs up, creates, deletes and uploads one volume each."""
-    claim = ("INSERT INTO cinder.workers (created_at, updated_at, deleted, resource_type, resource_id, status,"
-             " service_id, race_preventer) SELECT UTC_TIMESTAMP(), UTC_TIMESTAMP(), 0, 'Volume', '{}', '{}', id,"
-             f" 0 FROM cinder.services WHERE host = '{host}@ceph'")
+    claim = ("INSERT INTO cinder.workers (created_at, updated_at, deleted, resource_type, resource_id,"
+             " status, service_id, race_preventer) SELECT UTC_TIMESTAMP(), UTC_TIMESTAMP(), 0, 'Volume',"
+             f" '{{}}', '{{}}', id, 0 FROM cinder.services WHERE host = '{host}@ceph'")
     statements = [f"UPDATE cinder.backups SET status = 'creating', host = '{host}' WHERE id = '{backup}'"]
     for volume, status in zip(volumes, ("backing-up", "creating", "deleting", "uploading"), strict=True):
         statements.append(f"UPDATE cinder.volumes SET status = '{status}' WHERE id = '{volume}'")
@@ -60,7 +60,7 @@ def test_its_work_is_settled_and_twelve_backups_complete_two_minutes_later(plane
         queued = back_up(volumes[0])
         eventually(lambda: statuses("backups", [queued]) == ["available"], "it is written", PATIENCE_S)
         on(plane.lab, "ctl3", "systemctl", "kill", "--signal=STOP", "cinder-backup")
-        others = "UPDATE cinder.services SET disabled = {} WHERE `binary` = 'cinder-backup' AND host <> 'ctl3'"
+        others = "UPDATE cinder.services SET disabled = {} WHERE topic = 'cinder-backup' AND host <> 'ctl3'"
         sql(plane, others.format(1))
         try:
             tenant.run(f"volume backup delete {queued}")

@@ -19,7 +19,7 @@ def test_nothing_is_lost_and_nothing_stays_stuck(plane: ControlPlane) -> None:
         seed += 1
         plane.run("drill", "random", "2", plane.file, "--jobs", "--seed", str(seed), "--runs", "soak",
                   timeout_s=SOAK_S)
-    results = [json.loads(path.read_text()) for path in plane.file.parent.glob("soak/**/RESULT")]
+    results = [json.loads(path.read_text()) for path in plane.file.parent.glob("soak/**/verdict.json")]
 
     assert len(results) >= seed
     assert [row for result in results for row in result["rows"] if row["lost"]] == []

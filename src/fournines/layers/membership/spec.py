@@ -9,7 +9,7 @@ from typing import Literal, TypeAlias
 
 from fournines.cluster.changes.impact import NEEDED, Harmless
 from fournines.cluster.fencing_speed import WATCHDOG as WATCHDOG
-from fournines.cluster.notation import HOST_PATTERN, Wrong, parse_duration
+from fournines.cluster.notation import FENCE_AGENT_PATTERN, HOST_PATTERN, Wrong, parse_duration
 
 Scalar: TypeAlias = str | int | bool
 LAB: Literal["lab"] = "lab"
@@ -48,7 +48,7 @@ class FencingDevice:
     acts_within: str = ""
 
     def __post_init__(self) -> None:
-        if not re.fullmatch(r"fence_[a-z0-9_]+", self.agent):
+        if not re.fullmatch(FENCE_AGENT_PATTERN, self.agent):
             raise Wrong(f"has agent {self.agent}", "write the name of a fence agent, such as fence_redfish")
         if not 1 <= self.level <= 9:
             raise Wrong(f"has level {self.level}", "write 1 for the devices to try first, 2 for the next, up "

@@ -159,10 +159,11 @@ def probes(site: Site) -> tuple[Probe, ...]:
 
 
 def singletons(site: Site) -> tuple[Singleton, ...]:
-    """Routers are spread over the gateways. The active gateway is the one that hosts most of them."""
+    """Routers are spread over the gateways. The active gateway is the one that hosts most of them. A
+    cloud without routers has none."""
     return (*(Singleton(f"ovn {each.title} leader", _leads(each), raft_nodes(site.cluster))
               for each in DATABASES),
-            Singleton("active gateway", Fact(GATEWAY_PORTS), gateways(site.cluster)))
+            Singleton("active gateway", Fact(GATEWAY_PORTS), gateways(site.cluster), is_optional=True))
 
 
 def members(site: Site) -> tuple[Members, ...]:

@@ -1,7 +1,7 @@
 """Send Cinder's own RPC messages on behalf of a controller that cannot.
 
     cinder_work.py divert HOST                  keep backups away from HOST, until it takes them again
-    cinder_work.py cleanup SERVICE:RESOURCE...  have a live daemon clean up what a dead one had claimed
+    cinder_work.py cleanup HOST:RESOURCE...     have a live daemon clean up what a dead one had claimed
 
 Cinder's schedulers never forget a backup host, and ignore that it is disabled. They do skip one that reports
 its back end as down, so ``divert`` reports that for HOST. A live cinder-backup corrects it within a minute.
@@ -134,10 +134,11 @@ def divert(cinder: Cinder, host: str) -> None:
 
 
 def cleanup(cinder: Cinder, claims: list[str]) -> None:
-    """What ``POST /workers/cleanup`` sends. Cinder itself checks again that the service is down."""
+    """What ``POST /workers/cleanup`` sends. Cinder itself checks again that the service is down. It finds no
+    service by ``service_id``."""
     for claim in claims:
-        service, _, resource = claim.partition(":")
-        request = cinder.objects.CleanupRequest(service_id=int(service), resource_id=resource, is_up=False)
+        host, _, resource = claim.partition(":")
+        request = cinder.objects.CleanupRequest(host=host, resource_id=resource, is_up=False)
         cinder.scheduler.work_cleanup(cinder.context, request)
 
 

@@ -42,7 +42,7 @@ ONE_RUN_S = 75.0   # the rules wait for up to a minute without a change
 UNAVAILABLE_BACKUP_HOSTS = ("SELECT host FROM cinder.services WHERE deleted = 0"
                             " AND `binary` = 'cinder-backup'"
                             " AND (disabled = 1 OR updated_at < UTC_TIMESTAMP() - INTERVAL 30 SECOND)")
-CLAIMED_BY_HOST = ("SELECT w.resource_id, w.service_id, v.host FROM cinder.workers w"
+CLAIMED_BY_HOST = ("SELECT w.resource_id, s.host, v.host FROM cinder.workers w"
                    " JOIN cinder.services s ON s.id = w.service_id"
                    " LEFT JOIN cinder.volumes v ON v.id = w.resource_id"
                    " AND v.status IN ('creating', 'downloading')"
