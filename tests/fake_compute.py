@@ -19,7 +19,10 @@ from store_cluster import FrontSpec, World, idle
 
 @dataclass(frozen=True)
 class ComputeSpec(FrontSpec):
-    """No settings."""
+    """Only the settings that the rules of every cluster file read."""
+
+    consoles: tuple[str, ...] = ()
+    disks: str = "ceph"
 
 
 def add_compute(file: Path, world: World, monkeypatch: pytest.MonkeyPatch,

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 from pathlib import Path
+from typing import ClassVar
 
 import pytest
 
@@ -18,7 +19,9 @@ from store_cluster import FRONT, NODES, STORE, FrontSpec, World, idle
 
 @dataclass(frozen=True)
 class HostSpec(FrontSpec):
-    """No settings."""
+    """No settings. The rules of every cluster file read ``hosts``."""
+
+    hosts: ClassVar[dict[str, object]] = {}
 
 
 HOST = Layer("host", HostSpec, (), lambda cluster, timers: Exchange(),

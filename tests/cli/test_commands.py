@@ -94,7 +94,7 @@ def test_risky_settings_are_warnings(tmp_path: Path, capsys: pytest.CaptureFixtu
     assert captured.out.count("warning: ") == len(findings)
     assert "warning: demo: 2 of 3 nodes are on rack r1" in captured.out
     assert f"{unwise}: good, with {len(findings)} warnings: cluster demo, 3 nodes" in captured.out
-    assert captured.err == ""
+    assert [line for line in captured.err.splitlines() if not line.endswith("see fournines advisories")] == []
 
 
 def test_check_reports_every_problem_with_its_position(

@@ -35,8 +35,8 @@ def context_of(tmp_path, monkeypatch):
 
 
 @pytest.mark.parametrize(("example", "node", "layers"), [
-    ("three-controllers.yaml", "ctl1", "loadbalancer host loadbalancer messaging host"),
-    ("cloud.yaml", "ctl1", "loadbalancer host loadbalancer ovn messaging ceph host"),
+    ("three-controllers.yaml", "ctl1", "loadbalancer host loadbalancer api messaging host"),
+    ("cloud.yaml", "ctl1", "loadbalancer host loadbalancer api ovn messaging ceph host"),
     ("cloud.yaml", "cmp1", "host compute host"),
     ("guide-two-node.yaml", "node2", "host membership host"),
 ])

@@ -80,7 +80,8 @@ class Fronts:
 @pytest.fixture
 def fronts(file: Path, world: World, monkeypatch: pytest.MonkeyPatch) -> Fronts:
     def layer(name, exchange, contribute):
-        return Layer(name, make_dataclass(name, (), frozen=True), (), exchange, contribute)
+        spec = make_dataclass(name, (), frozen=True, namespace={"hosts": {}})
+        return Layer(name, spec, (), exchange, contribute)
 
     layers = (layer("host", lambda cluster, _: Exchange(secrets=(*tls.needs(cluster),)), trust.contribution),
               layer("loadbalancer", lambda *_: Exchange(), lambda site: Contribution()),

@@ -35,8 +35,9 @@ def with_keys(site):
 
 @pytest.fixture
 def opened(file: Path, world: World, monkeypatch: pytest.MonkeyPatch) -> api.Opened:
-    needed = (Layer(name, make_dataclass(name, (), frozen=True), (), lambda cluster, timers: Exchange(),
-                    lambda site: Contribution()) for name in ("host", "loadbalancer"))
+    needed = (Layer(name, make_dataclass(name, (), frozen=True, namespace={"hosts": {}}), (),
+                    lambda cluster, timers: Exchange(), lambda site: Contribution())
+              for name in ("host", "loadbalancer"))
     layers = (*needed, STORE, replace(FRONT, exchange=exchange, contribute=with_keys))
     monkeypatch.setattr("fournines.layers.LAYERS", layers)
     monkeypatch.setattr("fournines.layers.SPECS", {layer.name: layer.spec for layer in layers})

@@ -17,7 +17,6 @@ from fournines.api.context import DEFAULT_FILE, Opened, open_cluster
 from fournines.blueprint.node_names import name_list
 from fournines.cli.options import File, Json, MaybeFile
 from fournines.cluster.topology import CONTROLLER
-from fournines.cluster.wheels import URL_PATTERN
 from fournines.errors import ClusterFileError, FourninesError
 from fournines.findings import Finding, Severity
 
@@ -146,6 +145,7 @@ def advisories(
     """
     from fournines.api.checking import advisories as assessing
     from fournines.api.checking.exposure import Status
+    from fournines.cluster.wheels import URL_PATTERN
 
     if osv_url and not re.fullmatch(URL_PATTERN, osv_url, re.ASCII):
         raise FourninesError("--osv-url is not a URL without a login", hint=f"write one such as {OSV_URL}")
