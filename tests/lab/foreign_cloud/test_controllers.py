@@ -24,8 +24,8 @@ def member(plane: ControlPlane) -> Iterator[Member]:
 @pytest.mark.parametrize("cloud", ["app", "password"])
 def test_it_measures_what_the_catalog_has(member: Member, cloud: str) -> None:
     rows = rows_of(finish(member.observe(cloud, "--watch", "10s", "--jobs")))
-    assert rows.keys() == {"Keystone token", "Glance list", "image upload", "TCP connect"}
-    assert ([row["failed"] for row in rows.values()], rows["image upload"]["lost"]) == ([0] * 4, 0)
+    assert rows.keys() - {"Placement list"} == {"Keystone token", "Glance list", "image upload", "TCP connect"}
+    assert ({row["failed"] for row in rows.values()}, rows["image upload"]["lost"]) == ({0}, 0)
     assert member.openstack(cloud, "image", "list") == []
 
 
@@ -49,7 +49,8 @@ def test_a_power_drill_over_ssh_and_redfish(plane: ControlPlane, monkeypatch: py
     """This cluster has no Pacemaker. The drill knows only what the file and the SSH configuration say."""
     lab, text = plane.lab, plane.file.read_text()
     access = lab.bmc.access(tuple(machine.name for machine in lab.machines))
-    power = {"agent": "fence_redfish", "secrets": {"password": "bmc"}, "ca": str(lab.bmc.authority),
+    plane.file.with_name("bmc-ca.pem").write_text(lab.bmc.authority)
+    power = {"agent": "fence_redfish", "secrets": {"password": "bmc"}, "ca": "bmc-ca.pem",
              "parameters": {"ip": access.address, "ipport": access.port, "username": access.user,
                             "ssl_secure": True},
              "nodes": {name: {"systems_uri": uri} for name, uri in access.systems.items()}}

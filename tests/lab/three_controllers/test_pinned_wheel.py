@@ -71,9 +71,9 @@ def test_a_wheel_file_reaches_the_nodes_unless_its_hash_is_wrong(plane: ControlP
     plane.change("\nlayers:", f"\nwheels: {{pins: {{{PROJECT}: {wheel.name} sha256:{wrong}}}}}\nlayers:")
     refused = plane.run("upgrade", plane.file, "--yes", "--no-refresh")
     assert (refused.code, "does not have the expected hash" in refused.err) == (1, True), refused.err
+    plane.change(wrong, hashlib.sha256(wheel.read_bytes()).hexdigest())
     assert (processes(plane), environments()) == (started, installed)
 
-    plane.change(wrong, hashlib.sha256(wheel.read_bytes()).hexdigest())
     applied = plane.run("apply", plane.file)
     assert applied.code == 0, applied.out + applied.err
 
