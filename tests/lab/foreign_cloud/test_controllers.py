@@ -24,7 +24,8 @@ def member(plane: ControlPlane) -> Iterator[Member]:
 @pytest.mark.parametrize("cloud", ["app", "password"])
 def test_it_measures_what_the_catalog_has(member: Member, cloud: str) -> None:
     rows = rows_of(finish(member.observe(cloud, "--watch", "10s", "--jobs")))
-    assert rows.keys() - {"Placement list"} == {"Keystone token", "Glance list", "image upload", "TCP connect"}
+    paths = rows.keys() - {"Placement list"}   # Zed has no Placement
+    assert paths == {"Keystone token", "Glance list", "image upload", "TCP connect"}
     assert ({row["failed"] for row in rows.values()}, rows["image upload"]["lost"]) == ({0}, 0)
     assert member.openstack(cloud, "image", "list") == []
 
