@@ -64,14 +64,15 @@ def repair(ids: Collection[str] = (), *, older_than_s: float | None = None) -> O
     after that long in one state."""
     async def stages(context: Context) -> list[Stage]:
         site = context.site
-        if "api" not in site.cluster.layers or not facts.listings(site.cluster):
+        listings = facts.listings(site.cluster) if "api" in site.cluster.layers else ()
+        if not listings:
             raise Refused(f"no service of {site.cluster.name} has resources that can be stuck")
         probe = facts.probe(site, older_than_s)
         stuck = _selected(await context.observe((probe,)), ids)
         seen = _read(site, stuck, await context.observe(tuple(_probes(site, stuck))))
         steps, left = [], []
         for resource in stuck:
-            listing = facts.listings(site.cluster)[resource.source]
+            listing = listings[resource.source]
             remedy, reason = choose(listing, resource, seen)
             if remedy is None:
                 left.append({**asdict(resource), "reason": reason})

@@ -44,8 +44,8 @@ def runs_unit(cluster: Cluster, unit: str) -> bool:
     return any(unit in service.units for service in chosen(cluster))
 
 
-def _has(cluster: Cluster, work: object) -> bool:
-    return any(service.work is work for service in chosen(cluster))
+def _has_cinder_work(cluster: Cluster) -> bool:
+    return any(service.work is cinder.WORK for service in chosen(cluster))
 
 
 def rbd_commands(cluster: Cluster) -> dict[str, tuple[str, ...]]:
@@ -64,7 +64,7 @@ def _cinder_command(site: Site, *arguments: str) -> tuple[str, ...]:
 def _settings(site: Site, node: Node) -> dict[str, object]:
     """The fields of the script's ``Settings``."""
     cluster, services = site.cluster, chosen(site.cluster)
-    has_cinder = _has(cluster, cinder.WORK)
+    has_cinder = _has_cinder_work(cluster)
     return {
         "node": node.name,
         "controllers": {controller.name: str(controller.management) for controller in cluster.controllers},
@@ -107,7 +107,7 @@ def contribute(site: Site) -> Contribution:
     cluster, nodes = site.cluster, site.controllers
     if not is_installed(cluster):
         return Contribution()
-    shared = (*((script("api", CINDER_SCRIPT, 0o644),) if _has(cluster, cinder.WORK) else ()),
+    shared = (*((script("api", CINDER_SCRIPT, 0o644),) if _has_cinder_work(cluster) else ()),
               *((_divert_unit(site),) if runs_unit(cluster, cinder.BACKUP_UNIT) else ()))
     paths = tuple(file.path for file in _own_files(site, cluster.controllers[0]))
     former = retire("api", [_FORMER_UNIT for service in chosen(cluster) if service.name == "heat"], nodes)
