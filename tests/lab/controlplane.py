@@ -168,23 +168,28 @@ def on_release(release: str) -> dict[str, str]:
     return {f"release: {RELEASES[0]}": f"release: {release}"}
 
 
+def changed(text: str, changes: Mapping[str, str]) -> str:
+    for old, new in changes.items():
+        assert old in text
+        text = text.replace(old, new)
+    return text
+
+
 @contextmanager
 def up_and_applied(folder: Path, example: Path, changes: Mapping[str, str],
                    before: Callable[[Lab], None] | None = None, *, bare: bool = False,
                    write_files: Callable[[Path], None] | None = None,
-                   reapply: bool = True) -> Iterator[ControlPlane]:
+                   reapply: bool = True, later: Mapping[str, str] | None = None) -> Iterator[ControlPlane]:
     """Boot and apply the example with ``changes``, which must include its name, and remove it afterwards.
     ``before`` runs on the booted nodes before the first apply. With ``bare`` the nodes have only a base
     system, and are reached over SSH. ``write_files`` puts what the file names into its folder.
+    The nodes also get the packages for the changes ``later``, because they cannot download any.
 
     With $KEEP_LAB, that folder is used instead, and the lab stays up for the next run. Without
     ``reapply``, that run takes the lab as it is.
     """
     kept = os.environ.get("KEEP_LAB")
-    text = example.read_text()
-    for old, new in changes.items():
-        assert old in text
-        text = text.replace(old, new)
+    text = changed(example.read_text(), changes)
     file = Path(kept or folder).resolve() / "cluster.yaml"
     if not (kept and file.exists()):
         if write_files is not None:
@@ -197,9 +202,12 @@ def up_and_applied(folder: Path, example: Path, changes: Mapping[str, str],
         yield made
         return
     try:
-        if bare or before is not None:
+        if bare or later or before is not None:
+            own_text = file.read_text()
+            file.write_text(changed(own_text, later or {}))
             booted = made.run("lab", "up", "--machines-only", *["--bare"] * bare, file,
                               timeout_s=DEPLOY_TIMEOUT_S)
+            file.write_text(own_text)
             assert booted.code == 0, booted.out + booted.err
         if before is not None:
             before(made.lab)

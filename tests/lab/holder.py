@@ -23,7 +23,7 @@ def built(new_folder: Callable[[str], Path], name: str, release: str) -> Iterato
     if problems := findings(shared_disks=recipe.shared_disks):
         pytest.skip("; ".join(finding.summary for finding in problems))
     with up_and_applied(new_folder(name), recipe.example, recipe.changes, recipe.before,
-                        reapply=False) as plane:
+                        reapply=False, later=recipe.later) as plane:
         plane.wait_healthy(recipe.healthy_within_s)
         yield plane
 

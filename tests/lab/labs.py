@@ -28,6 +28,18 @@ class Recipe:
     shared_disks: bool = False
     """The host must be able to provide them."""
     healthy_within_s: float = HEALTHY_TIMEOUT_S
+    later: Mapping[str, str] = field(default_factory=dict)
+    """Changes for which the nodes get the packages, so that tests can apply them."""
+
+
+def with_services(*names: str) -> dict[str, str]:
+    """The changes that give the cloud example these optional services."""
+    changes = {"neutron, cinder]": f"neutron, cinder, {', '.join(names)}]"}
+    if "swift" in names:
+        changes["  ovn:\n"] = "  swift: {plain_directory: true, part_power: 6}\n  ovn:\n"
+    if "ceilometer" in names:
+        changes["    volume_backups:"] = "    notifications: true\n    volume_backups:"
+    return changes
 
 
 def _controllers(release: str) -> Recipe:
@@ -80,7 +92,8 @@ LABS: Mapping[str, Recipe] = {
                                  "recover_within: 5s": "recover_within: 30s"}, _install_older_haproxy),
     "backup": Recipe(EXAMPLE, {"cluster: demo": "cluster: backups",
                                "  cache:": "  backup: {keep: 2, copy: [cp, '{}', /srv/copied]}\n  cache:"}),
-    "cloud": Recipe(_CLOUD, {"cluster: cloud": "cluster: cloudtest"}),
+    "cloud": Recipe(_CLOUD, {"cluster: cloud": "cluster: cloudtest"},
+                    later=with_services("swift", "designate", "horizon", "gnocchi", "ceilometer")),
     "optional-services": Recipe(_CLOUD, {
         "cluster: cloud": "cluster: optionaltest",
         "neutron, cinder]": "neutron, cinder, swift, octavia, heat, horizon]\n    s3: true",
