@@ -96,6 +96,16 @@ class PathMeasure:
         return replace(self, gap=None, others=tuple(gap for gap in self.others if gap.on_return))
 
 
+@dataclass(slots=True)
+class _Failures:
+    """The bad probes of one gap. ``first`` and ``last`` are positions among the path's probes."""
+
+    first: int
+    last: int
+    parts: list[list[Operation]]
+    """The path may have been served between two parts."""
+
+
 def good(operation: Operation, slow_s: float) -> bool:
     """Acknowledged, and in time."""
     latency_s = operation.latency_s
@@ -119,19 +129,27 @@ def gaps(operations: Sequence[Operation], slow_s: float, timeline: Timeline | No
         return (following == last + 1 or last + 1 in recurring
                 or due_s[following] - due_s[last] <= SERVED_S + ROUNDING_S)
 
-    grouped: list[list[list[int]]] = []   # gaps, their certain parts, and the parts' bad probes
+    def may_continue(failures: _Failures, following: int) -> bool:
+        served_between_s = due_s[following - 1] - due_s[failures.last + 1]
+        same_side_of_undo = (failures.first < undo) == (following < undo)
+        return same_side_of_undo and served_between_s < SERVED_S - ROUNDING_S
+
+    runs: list[_Failures] = []
     for part in _chains(bad, certainly_one):
-        if (grouped and (grouped[-1][0][0] < undo) == (part[0] < undo)
-                and due_s[part[0] - 1] - due_s[grouped[-1][-1][-1] + 1] < SERVED_S - ROUNDING_S):
-            grouped[-1].append(part)
-        else:
-            grouped.append([part])
-    starts = [*(parts[0][0] for parts in grouped), len(ordered)]
-    return tuple(_gap(ordered[start - 1] if start else None,
-                      [[ordered[number] for number in part] for part in parts],
-                      ordered[parts[-1][-1] + 1:following], on_return=start >= undo,
-                      injected_s=timeline.injected_s if timeline else -math.inf)
-                 for parts, (start, following) in zip(grouped, pairwise(starts), strict=True))
+        if not runs or not may_continue(runs[-1], part[0]):
+            runs.append(_Failures(first=part[0], last=part[0], parts=[]))
+        runs[-1].last = part[-1]
+        runs[-1].parts.append([ordered[number] for number in part])
+
+    injected_s = timeline.injected_s if timeline else -math.inf
+    result = []
+    for position, failures in enumerate(runs, 1):
+        next_failure = runs[position].first if position < len(runs) else len(ordered)
+        good_before = ordered[failures.first - 1] if failures.first else None
+        good_after = ordered[failures.last + 1:next_failure]
+        result.append(_gap(good_before, failures.parts, good_after, on_return=failures.first >= undo,
+                           injected_s=injected_s))
+    return tuple(result)
 
 
 def _after_undo(bad: Operation, timeline: Timeline, slow_s: float) -> bool:
