@@ -6,6 +6,7 @@ import os
 import signal
 import subprocess
 import sys
+import tracemalloc
 from pathlib import Path
 
 import pytest
@@ -31,6 +32,21 @@ def operations(draw: st.DrawFn) -> list[Operation]:
 def test_events_are_read_back(done: list[Operation]) -> None:
     events = [event for item in done for event in (invoked(item), completed(item))]
     assert sorted(from_events(events).operations, key=lambda item: item.number) == done
+
+
+def test_a_long_history_stays_on_disk_and_reads_the_same(monkeypatch: pytest.MonkeyPatch) -> None:
+    done = tuple(Operation(f"path {9 - number % 10}", "get", number, "", number / 2, None, 1e6, Outcome.OK)
+                 for number in range(5000))
+    monkeypatch.setattr(history, "MOST_IN_MEMORY", 100)
+    tracemalloc.start()
+    try:
+        long = from_events(map(completed, reversed(done)))
+        _, peak_bytes = tracemalloc.get_traced_memory()
+    finally:
+        tracemalloc.stop()
+    assert peak_bytes < 20 * len(done)
+    assert (long.paths, long.of("path 3")) == (History(done).paths, History(done).of("path 3"))
+    assert (tuple(long.operations), long.operations[-1], long.operations[:2]) == (done, done[-1], done[:2])
 
 
 def test_an_invocation_that_never_ended_is_unknown(tmp_path: Path) -> None:

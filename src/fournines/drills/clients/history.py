@@ -17,16 +17,17 @@ from __future__ import annotations
 
 import json
 import os
-import sys
 from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
 from types import TracebackType
 from typing import TypeAlias
 
+from fournines.drills.clients.operation_table import OperationTable
 from fournines.drills.model.jobs import Job
 from fournines.drills.model.operation import History, ImageState, Operation, Outcome, Pooled, StoredImage
 
 Event: TypeAlias = Mapping[str, object]
+MOST_IN_MEMORY = 100_000   # operations
 
 
 def invoked(operation: Operation) -> Event:
@@ -96,7 +97,7 @@ def _events(lines: Iterable[bytes]) -> Iterator[Event]:
 
 def from_events(events: Iterable[Event]) -> History:
     """Match each ``invoke`` with its end."""
-    operations: dict[tuple[str, int], Operation] = {}
+    table = OperationTable()
     received: dict[str, list[str]] = {}
     drained: dict[str, bool] = {}
     pooled: dict[str, Pooled] = {}
@@ -106,8 +107,7 @@ def from_events(events: Iterable[Event]) -> History:
     for event in events:
         match event.get("event"):
             case "invoke" | "ok" | "fail" | "unknown":
-                operation = _operation(event)
-                operations[operation.path, operation.number] = operation
+                table.put(_operation(event))
             case "received":
                 received.setdefault(str(event["path"]), []).append(str(event["value"]))
             case "drained":
@@ -125,8 +125,8 @@ def from_events(events: Iterable[Event]) -> History:
                 jobs[job.name] = job
             case _:
                 continue   # status events of the client process
-    in_order = sorted(operations.values(), key=lambda item: (item.intended_s, item.path))
-    return History(tuple(in_order), {path: tuple(values) for path, values in received.items()}, drained,
+    operations = table if len(table) > MOST_IN_MEMORY else tuple(table)
+    return History(operations, {path: tuple(values) for path, values in received.items()}, drained,
                    pooled, images, objects, tuple(jobs.values()))
 
 
@@ -134,8 +134,7 @@ def _operation(event: Event) -> Operation:
     ended = event["event"] != "invoke"
     outcome = Outcome(str(event["event"])) if ended else Outcome.UNKNOWN
     return Operation(
-        path=sys.intern(str(event["path"])), op=sys.intern(str(event["op"])),
-        number=int(_number(event["key"])),
+        path=str(event["path"]), op=str(event["op"]), number=int(_number(event["key"])),
         value=str(event["value"]), intended_s=_number(event["t_intended"]),
         sent_s=_maybe(event.get("t_sent")), done_s=_maybe(event.get("t_done")), outcome=outcome,
         error=str(event.get("error", "")) if ended else "never ended", result=str(event.get("result", "")))

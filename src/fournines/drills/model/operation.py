@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from abc import abstractmethod
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import StrEnum
 
@@ -80,11 +81,24 @@ class StoredImage:
     state: ImageState
 
 
+class IndexedOperations(Sequence[Operation]):
+    """Operations of which one path can be read without the others."""
+
+    @abstractmethod
+    def of(self, path: str) -> tuple[Operation, ...]:
+        """As ``History.of``."""
+
+    @property
+    @abstractmethod
+    def paths(self) -> tuple[str, ...]:
+        """As ``History.paths``."""
+
+
 @dataclass(frozen=True, slots=True)
 class History:
     """Everything that the clients recorded."""
 
-    operations: tuple[Operation, ...] = ()
+    operations: Sequence[Operation] = ()
     """In the order in which they were due."""
     received: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     """For each path, the values that were consumed or read back, with duplicates."""
@@ -101,9 +115,13 @@ class History:
 
     def of(self, path: str) -> tuple[Operation, ...]:
         """The operations of one path."""
+        if isinstance(self.operations, IndexedOperations):
+            return self.operations.of(path)
         return tuple(item for item in self.operations if item.path == path)
 
     @property
     def paths(self) -> tuple[str, ...]:
         """Every path, in the order of its first operation."""
+        if isinstance(self.operations, IndexedOperations):
+            return self.operations.paths
         return tuple(dict.fromkeys(item.path for item in self.operations))

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 import os
+import sqlite3
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
@@ -163,8 +164,11 @@ def _history(path: Path) -> History:
     except KeyError as problem:
         raise DrillError(f"{path} cannot be used: an event lacks {problem.args[0]}",
                          hint=ANOTHER_RUN) from None
-    except ValueError as problem:
+    except (ValueError, OverflowError) as problem:
         raise DrillError(f"{path} cannot be used: {problem}", hint=ANOTHER_RUN) from None
+    except sqlite3.OperationalError as problem:
+        raise DrillError(f"{path} cannot be sorted in a temporary file: {problem}",
+                         hint="make room in $TMPDIR or /var/tmp, then run fournines drill judge") from None
     if not found.operations:
         raise DrillError(f"{path} cannot be used: it has no requests", hint=ANOTHER_RUN)
     return found
