@@ -56,6 +56,8 @@ class Context:
     """Closed when the preview or run ends."""
     skipped: tuple[str, ...] = ()
     """The compute-only nodes that the operation goes on without."""
+    confirmed_steps: frozenset[str] | None = None
+    """The names of the steps in the preview that the operator confirmed. None if there was no preview."""
 
     @cached_property
     def store(self) -> SecretStore:

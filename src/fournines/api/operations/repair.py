@@ -28,6 +28,7 @@ from fournines.layers.compute.restore.domains import Domain
 from fournines.layers.layer import Site
 from fournines.layers.node import rbd_watchers
 
+NOT_CONFIRMED = "the plan did not show this repair; run the command again"
 _DOMAINS = "compute.domains"
 _PLAIN = re.compile(r"[\w-]+")   # IDs and states, which become part of a statement
 _GIB = 1 << 30
@@ -74,11 +75,14 @@ def repair(ids: Collection[str] = (), *, older_than_s: float | None = None) -> O
         for resource in stuck:
             listing = listings[resource.source]
             remedy, reason = choose(listing, resource, seen)
-            if remedy is None:
-                left.append({**asdict(resource), "reason": reason})
-                context.notice(f"not repaired: {resource}: {reason}")
-            else:
-                steps.append(_step(site, listing, resource, remedy))
+            if remedy is not None:
+                step = _step(site, listing, resource, remedy)
+                if context.confirmed_steps is None or step.name in context.confirmed_steps:
+                    steps.append(step)
+                    continue
+                reason = NOT_CONFIRMED
+            left.append({**asdict(resource), "reason": reason})
+            context.notice(f"not repaired: {resource}: {reason}")
         context.result["unrepaired"] = left
         return [Steps("repair the stuck resources", Work(tuple(steps), (probe,)))]
 

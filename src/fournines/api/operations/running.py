@@ -68,6 +68,8 @@ def operate(opened: Opened, operation: Operation, confirmed: Preview | None = No
                 AsyncExitStack() as closing:
             context = Context(opened, nodes, on_notice, is_cloud_lab(opened, via), remembered,
                               operation.uses_secrets, via=via, ssh_config=ssh_config, closing=closing)
+            if confirmed is not None:
+                context.confirmed_steps = _step_names(confirmed)
             stages = await _stages(context, operation)
             if confirmed is not None and not set(_destroyed(stages)) <= set(confirmed.destroys):
                 raise PlanStale("the cluster has changed since the plan was shown, so nothing was done",
@@ -98,6 +100,14 @@ async def _stages(context: Context, operation: Operation, *, announce: bool = Fa
         for finding in changes.disruptive if announce else ():
             context.notice(finding.as_lines())
     return stages
+
+
+def _step_names(shown: Preview) -> frozenset[str]:
+    names: set[str] = set()
+    for stage in shown.stages:
+        if stage.plan is not None:
+            names.update(action.step for action in stage.plan.actions)
+    return frozenset(names)
 
 
 def _destroyed(stages: Sequence[Stage]) -> tuple[str, ...]:
