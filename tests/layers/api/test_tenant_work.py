@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import socket
 from datetime import datetime, timedelta
 
@@ -16,7 +17,7 @@ from fournines.layers.api.services.work import cinder, nova
 from fournines.layers.api.tenant_work import facts, watchdog
 from fournines.layers.api.tenant_work.pauses import Idle
 from fournines.layers.compute.restore.domains import Domain
-from fournines.layers.node import rbd_watchers
+from fournines.layers.node import crashes, rbd_watchers
 from fournines.layers.node.heartbeats import Heartbeats
 
 from .optional import cloud, content
@@ -69,15 +70,40 @@ class Scripted(work_watchdog.Watchdog):
 @pytest.mark.parametrize(("alive", "answers", "is_dead"), [((), False, True), ((), True, False),
                                                            (("volume",), False, False)])
 def test_a_controller_is_dead_only_if_all_its_daemons_are_silent_and_it_does_not_answer(
-        blueprint, monkeypatch, alive, answers, is_dead):
+        blueprint, monkeypatch, tmp_path, alive, answers, is_dead):
     given = json.loads(content(blueprint, "ctl1", watchdog.SETTINGS))
-    given |= {"heartbeats": ["one"], "divert_unit": "", "has_heat": False}
+    given |= {"heartbeats": ["one"], "divert_unit": "", "has_heat": False, "marker": str(tmp_path / "m")}
+    monkeypatch.setattr(crashes, "restart_counts", lambda units: {})
     settings = work_watchdog.Settings(**given)
     monkeypatch.setattr(work_watchdog, "answers", lambda address, port: answers)
     watching = Scripted(settings, alive)
     for _ in range(12):
         watching.poll()
     assert set(watching.settled) == ({("ctl2", START)} if is_dead else set())
+
+
+def test_a_crash_counts_but_neither_an_operator_s_restart_nor_a_crash_loop(tmp_path, monkeypatch):
+    counts = iter([2, 0, 1, 1, 2])   # systemctl restart sets the count to 0
+    monkeypatch.setattr(crashes, "restart_counts", lambda units: {"a.service": next(counts)})
+    watching = crashes.Crashes(("a.service",), tmp_path / "marker")
+    assert [len(watching.poll()) for _ in range(5)] == [0, 0, 1, 0, 0]
+
+
+def test_the_marker_of_an_earlier_boot_dates_a_power_loss(tmp_path, monkeypatch):
+    monkeypatch.setattr(crashes, "restart_counts", lambda units: {})
+    marker = tmp_path / "marker"
+    marker.write_text("another boot")
+    os.utime(marker, (60, 60))
+    watching = crashes.Crashes(("a.service",), marker)
+    assert [crash.at for crash in watching.poll()] == [datetime(1970, 1, 1, 0, 1)]
+    assert watching.poll() == []
+
+
+def test_the_rules_for_crashes_name_real_units_and_no_host(blueprint):
+    rules = json.loads(content(blueprint, "ctl1", watchdog.SETTINGS))["rules"]
+    for rule in filter(lambda rule: rule["lost_with"], rules):
+        assert set(rule["lost_with"]) <= {step.unit for step in blueprint.steps}
+        assert "%(host)s" not in rule["condition"]
 
 
 def test_a_refused_connection_is_an_answer():

@@ -8,9 +8,9 @@ A daemon acknowledges a message before it works on it. If it dies, no other daem
 the resource keeps a state in which its owner can neither use nor delete it.
 
 A controller is dead once all its daemons have missed heartbeats that other daemons did record, and it does
-not answer a connection. A daemon that only stops on a live controller cleans up when it starts again. The
-watchdog uses this node's database member, so it does nothing without quorum. Every survivor runs it, and each
-change is conditional, so it does not matter who is first.
+not answer a connection. A daemon that crashes and starts again cleans up what it had claimed, and the
+watchdog of its own node settles the rest. The watchdog uses this node's database member, so it does nothing
+without quorum. Every survivor runs it, and each change is conditional, so it does not matter who is first.
 
 Installed as /usr/lib/fournines/work_watchdog.py. The services' descriptions give the queries and rules.
 """
@@ -32,6 +32,7 @@ import pymysql
 
 sys.path.append("/usr/lib/fournines/python")   # see shipped_library.py
 from fournines.layers.node import heat_stacks
+from fournines.layers.node.crashes import Crash, Crashes
 from fournines.layers.node.heartbeats import Heartbeats
 from fournines.layers.node.rbd_watchers import is_unused
 
@@ -39,6 +40,7 @@ POLL_S, CONNECT_S, COMMAND_S = 5.0, 3.0, 300.0
 FAILOVER = timedelta(seconds=60)   # after a last heartbeat, in which further work may be lost
 CLEANUP_AGAIN_S = 60.0
 ONE_RUN_S = 75.0   # the rules wait for up to a minute without a change
+CRASH_POLLS = 36   # three minutes with a database, for rules that wait for one another
 UNAVAILABLE_BACKUP_HOSTS = ("SELECT host FROM cinder.services WHERE deleted = 0"
                             " AND `binary` = 'cinder-backup'"
                             " AND (disabled = 1 OR updated_at < UTC_TIMESTAMP() - INTERVAL 30 SECOND)")
@@ -73,6 +75,8 @@ class Settings:
     diverters: list[str]
     """The first of these that takes backups itself starts that unit."""
     has_heat: bool
+    marker: str
+    """A file that exists unless the watchdog was stopped cleanly."""
 
 
 def answers(address: str, port: int) -> bool:
@@ -93,6 +97,9 @@ class Watchdog:
         self._settings = settings
         self._heartbeats = Heartbeats()
         self._engines = heat_stacks.Engines()
+        units = sorted({unit for rule in settings.rules for unit in rule["lost_with"]})
+        self._crashes = Crashes(tuple(units), Path(settings.marker))
+        self._polls_left: dict[Crash, int] = {}
         self._cleaned_at: dict[str, float] = {}
         self._logged: set[str] = set()
 
@@ -126,7 +133,8 @@ class Watchdog:
         """Read the heartbeats, and act on them."""
         settings = self._settings
         first_s = min((rule["after_s"] for rule in settings.rules), default=settings.dead_s)
-        is_quiet = True
+        self._settle_crashes()
+        is_quiet = not self._polls_left
         if settings.divert_unit:
             self._divert_backups()
         for host, (silent_s, last_beat) in self.silences().items():
@@ -139,6 +147,18 @@ class Watchdog:
             heat_stacks.fail_abandoned({**settings.database, "database": "heat"}, self._engines)
         if is_quiet:
             self._logged.clear()
+
+    def _settle_crashes(self) -> None:
+        for crash in self._crashes.poll():
+            print(f"{crash.what}: settling what was lost at {crash.at:%H:%M:%S} UTC", flush=True)
+            self._polls_left[crash] = CRASH_POLLS
+        for crash in list(self._polls_left):
+            for rule in self._settings.rules:
+                if set(rule["lost_with"]) & set(crash.units):
+                    self._apply(rule, {"until": crash.at + FAILOVER}, crash.what)
+            self._polls_left[crash] -= 1
+            if not self._polls_left[crash]:
+                del self._polls_left[crash]
 
     def _divert_backups(self) -> None:
         """The unit is harmless for a live host, and ends by itself once that takes backups again."""
@@ -154,15 +174,17 @@ class Watchdog:
         if self._settings.cinder_cleanup and silent_s >= self._settings.dead_s:
             self._clean_up_in_cinder(host)
         for rule in self._settings.rules:
-            if silent_s < rule["after_s"]:
-                continue
-            table, key, condition = rule["table"], rule["key"], rule["condition"]
-            location = "t.host" if rule["writes_volume"] else "NULL"
-            update = f"UPDATE {table} t SET {rule['change']} WHERE t.{key} = %(key)s AND {condition}"
-            for resource, place in self.query(f"SELECT t.{key}, {location} FROM {table} t WHERE {condition}",
-                                              arguments):
-                if self._is_fenced(resource, place) and self.query(update, {**arguments, "key": resource}):
-                    print(f"{host} is dead: {rule['name']} {resource}: {rule['outcome']}", flush=True)
+            if silent_s >= rule["after_s"]:
+                self._apply(rule, arguments, f"{host} is dead")
+
+    def _apply(self, rule: dict[str, Any], arguments: dict[str, Any], cause: str) -> None:
+        table, key, condition = rule["table"], rule["key"], rule["condition"]
+        location = "t.host" if rule["writes_volume"] else "NULL"
+        select = f"SELECT t.{key}, {location} FROM {table} t WHERE {condition}"
+        update = f"UPDATE {table} t SET {rule['change']} WHERE t.{key} = %(key)s AND {condition}"
+        for resource, place in self.query(select, arguments):
+            if self._is_fenced(resource, place) and self.query(update, {**arguments, "key": resource}):
+                print(f"{cause}: {rule['name']} {resource}: {rule['outcome']}", flush=True)
 
     def _is_fenced(self, volume: str, place: str | None) -> bool:
         """Cinder marks a volume as available if it cannot delete it because a client has it open. A volume

@@ -29,7 +29,9 @@ SETTINGS = "/etc/fournines/work-watchdog.json"
 DIVERT_UNIT, CINDER_SCRIPT = "fournines-divert-backups@{}.service", "/usr/lib/fournines/cinder_work.py"
 RUNS = "api.work_watchdog"
 _FORMER_UNIT = "fournines-stack-guard.service"
-_MODULES = ("heartbeats", "heat_stacks", "rbd_watchers")
+_MODULES = ("crashes", "heartbeats", "heat_stacks", "rbd_watchers")
+_STATE = "fournines-work-watchdog"
+_MARKER = f"/var/lib/{_STATE}/running"
 _SOCKET = "/run/mysqld/mysqld.sock"
 _READY_S, _SETTLE_S = 20.0, 600.0
 
@@ -80,6 +82,7 @@ def _settings(site: Site, node: Node) -> dict[str, object]:
         # Only the node that has an active-passive database can read it.
         "diverters": (node.name,) if oslo.one_address(cluster, "database") else site.controllers,
         "has_heat": any(service.name == "heat" for service in services),
+        "marker": _MARKER,
     }
 
 
@@ -99,7 +102,8 @@ def _own_files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     return (script("api", SCRIPT), *modules,
             NodeFile(SETTINGS, (json.dumps(_settings(site, node), indent=1) + "\n").encode(), 0o600),
             units.companion_file(site, UNIT, "root", "Settles the work of dead controllers",
-                                 (SCRIPT, SETTINGS)))
+                                 (SCRIPT, SETTINGS),
+                                 {"StateDirectory": _STATE, "ExecStopPost": f"/bin/rm -f {_MARKER}"}))
 
 
 def contribute(site: Site) -> Contribution:

@@ -21,6 +21,7 @@ from fournines.layers.api.services.work.description import (
 )
 
 VOLUME_UNIT, BACKUP_UNIT = "cinder-volume.service", "cinder-backup.service"
+_SCHEDULED = ("cinder-scheduler.service", VOLUME_UNIT)
 _VOLUMES, _SNAPSHOTS, _BACKUPS = "cinder.volumes", "cinder.snapshots", "cinder.backups"
 _NODE = "SUBSTRING_INDEX(s.host, '@', 1)"
 _WORKER = "FROM cinder.workers w JOIN cinder.services s ON s.id = w.service_id WHERE w.resource_id = t.id"
@@ -54,7 +55,8 @@ _RULES = (
     # The drivers record the container as they begin to copy. Before that, the request passes through the
     # scheduler and cinder-volume.
     Rule("backup", "never started, marked as error", _BACKUPS,
-         f"{_is('creating')} AND (t.host IS NULL OR t.container IS NULL) AND {INTERRUPTED}", _FAILED_BACKUP),
+         f"{_is('creating')} AND (t.host IS NULL OR t.container IS NULL) AND {INTERRUPTED}", _FAILED_BACKUP,
+         lost_with=_SCHEDULED),
     Rule("backup", "not deleted, marked as error", _BACKUPS, f"{_is('deleting')} AND {INTERRUPTED}",
          _FAILED_BACKUP),
     Rule("volume", "half restored, marked as error", _VOLUMES,
@@ -67,21 +69,22 @@ _RULES = (
          f"{_is('restoring-backup')} AND NOT {_RESTORE_TARGET} AND {unchanged_for(60)}", _NOT_RESTORED,
          writes_volume=True),
     Rule("volume", "no backup runs, marked as usable", _VOLUMES,
-         f"{_is('backing-up')} AND NOT {_backup('creating', 'volume_id')} AND {unchanged_for(60)}", _USABLE),
+         f"{_is('backing-up')} AND NOT {_backup('creating', 'volume_id')} AND {unchanged_for(60)}", _USABLE,
+         lost_with=_SCHEDULED),
     Rule("snapshot", "no backup runs, marked as available", _SNAPSHOTS,
          f"{_is('backing-up')} AND NOT {_backup('creating', 'snapshot_id')} AND {unchanged_for(60)}",
-         _AVAILABLE),
+         _AVAILABLE, lost_with=_SCHEDULED),
     # Cinder does not record who uploads a volume. An upload only reads it.
     Rule("volume", "its upload is taken for lost, marked as usable", _VOLUMES,
-         f"{_is('uploading')} AND {INTERRUPTED}", _USABLE),
+         f"{_is('uploading')} AND {INTERRUPTED}", _USABLE, lost_with=(VOLUME_UNIT,)),
     # The members of a group have no row in workers. The owner cannot delete what is in error_deleting.
     Rule("volume", "no daemon works on it, marked as error", _VOLUMES,
          f"{_is('creating', 'deleting')} AND t.group_id IS NULL AND {_UNCLAIMED} AND NOT {_RESTORE_TARGET}"
-         f" AND {INTERRUPTED}", _ERROR, writes_volume=True),
+         f" AND {INTERRUPTED}", _ERROR, writes_volume=True, lost_with=_SCHEDULED),
     Rule("snapshot", "no daemon works on it, marked as error", _SNAPSHOTS,
          f"{_is('creating', 'deleting')} AND t.group_snapshot_id IS NULL AND {_UNCLAIMED} AND {INTERRUPTED}"
          f" AND NOT EXISTS (SELECT 1 FROM {_VOLUMES} v WHERE v.id = t.volume_id AND v.status = 'deleting')",
-         _ERROR),
+         _ERROR, lost_with=_SCHEDULED),
 )
 
 _ATTACHMENTS = "UPDATE cinder.volume_attachment SET {} WHERE volume_id = @id AND deleted = 0"

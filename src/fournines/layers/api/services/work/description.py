@@ -51,6 +51,8 @@ class Rule:
     """Less only for a change that a live daemon undoes by itself."""
     writes_volume: bool = False
     """Wait until no client has the volume open. A controller that is only cut off may still write to it."""
+    lost_with: tuple[str, ...] = ()
+    """The units that do not repair this when they start. The rule also applies after a crash of one."""
 
 
 class Evidence(Enum):

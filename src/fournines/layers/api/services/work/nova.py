@@ -16,6 +16,7 @@ from fournines.layers.api.services.work.description import (
 )
 
 COMPUTE_UNIT = "nova-compute.service"
+_CONDUCTOR = ("nova-conductor.service",)
 _INSTANCES, _REQUESTS = "nova.instances", "nova_api.build_requests"
 _ERROR = f"vm_state = 'error', task_state = NULL, {TOUCH}"
 # The API shows a build request as the instance that is serialized in it.
@@ -33,9 +34,9 @@ _RULES = (
     # A compute that has only been slow to claim it goes on with the build, and resets this state.
     Rule(SERVER.name, "sent to no compute, marked as error", _INSTANCES,
          f"t.deleted = 0 AND t.vm_state = 'building' AND t.host IS NULL AND {INTERRUPTED}", _ERROR,
-         key="uuid"),
+         key="uuid", lost_with=_CONDUCTOR),
     Rule(SERVER.name, "never scheduled, marked as error", _REQUESTS, f"{_REQUEST_BUILDS} AND {INTERRUPTED}",
-         _REQUEST_ERROR, key="instance_uuid"),
+         _REQUEST_ERROR, key="instance_uuid", lost_with=_CONDUCTOR),
 )
 _END_MIGRATIONS = (f"UPDATE nova.migrations SET status = 'error', {TOUCH}"
                    f" WHERE instance_uuid = @id AND deleted = 0 AND status IN {_MIGRATING}",)

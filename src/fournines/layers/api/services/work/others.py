@@ -42,7 +42,9 @@ _FAILED = f"provisioning_status = 'ERROR', {TOUCH}"
 _PARTS = ("member", "health_monitor", "pool", "listener")
 OCTAVIA = DaemonWork(
     rules=tuple(Rule(table.replace("_", " "), "marked as ERROR", f"octavia.{table}",
-                     f"{_PENDING} AND {INTERRUPTED}", _FAILED) for table in (*_PARTS, "load_balancer")),
+                     f"{_PENDING} AND {INTERRUPTED}", _FAILED,
+                     lost_with=("octavia-api.service", "octavia-driver-agent.service"))
+                for table in (*_PARTS, "load_balancer")),
     listings=(Listing(LOAD_BALANCER.name, "octavia.load_balancer", _PENDING, status="t.provisioning_status",
                       repairs=(Repair((), "mark as ERROR", _FAILED),)),))
 
