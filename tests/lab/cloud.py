@@ -6,7 +6,8 @@ import json
 import subprocess
 import time
 
-from lab.controlplane import ControlPlane
+from lab.controlplane import DEPLOY_TIMEOUT_S, ControlPlane, changed
+from lab.labs import with_services
 
 THIRD_COMPUTE = ("\nlayers:", "\n  - {name: cmp3, roles: [compute], rack: r3, management: 192.168.52.23, "
                               "tunnel: 10.0.53.23}\nlayers:")
@@ -17,6 +18,15 @@ def openstack(plane: ControlPlane, *words: str) -> str:
     said = plane.run("lab", "run", "--cluster", plane.file, "--", "openstack", *words)
     assert said.code == 0, said.out + said.err
     return said.out
+
+
+def add_services(plane: ControlPlane, *names: str) -> None:
+    """Apply the file with these optional services, which a kept lab may already have."""
+    text = plane.file.read_text()
+    if ", ".join(names) not in text:
+        plane.file.write_text(changed(text, with_services(*names)))
+    applied = plane.run("apply", plane.file, "--yes", timeout_s=DEPLOY_TIMEOUT_S)
+    assert applied.code == 0, applied.out + applied.err
 
 
 def ssh_words(plane: ControlPlane, address: str, command: str) -> tuple[str, ...]:

@@ -50,6 +50,11 @@ def _controllers(release: str) -> Recipe:
                             "[keystone, glance]": "[keystone, glance, placement], workers: 1"})
 
 
+def _cloud(release: str) -> Recipe:
+    return Recipe(_CLOUD, {"cluster: cloud": "cluster: cloudtest", **on_release(release)},
+                  later=with_services("swift", "designate", "horizon", "gnocchi", "ceilometer"))
+
+
 def _install_older_haproxy(lab: Lab) -> None:
     with tempfile.TemporaryDirectory() as folder:
         archive = Archive(Path(folder), "trixie")
@@ -92,8 +97,8 @@ LABS: Mapping[str, Recipe] = {
                                  "recover_within: 5s": "recover_within: 30s"}, _install_older_haproxy),
     "backup": Recipe(EXAMPLE, {"cluster: demo": "cluster: backups",
                                "  cache:": "  backup: {keep: 2, copy: [cp, '{}', /srv/copied]}\n  cache:"}),
-    "cloud": Recipe(_CLOUD, {"cluster: cloud": "cluster: cloudtest"},
-                    later=with_services("swift", "designate", "horizon", "gnocchi", "ceilometer")),
+    "cloud": _cloud(RELEASES[0]),
+    "cloud-2026.2": _cloud("2026.2"),
     "optional-services": Recipe(_CLOUD, {
         "cluster: cloud": "cluster: optionaltest",
         "neutron, cinder]": "neutron, cinder, swift, octavia, heat, horizon]\n    s3: true",

@@ -14,6 +14,7 @@ from lab.optional_services.browser import Browser, browser
 from lab.optional_services.client import CONTROLLERS, NAME, PUBLIC_VIP, shown
 
 INSTANCES, FLOATING_IPS = f"https://{NAME}/project/instances/", "172.24.4."
+HAS_STYLES = "[...document.styleSheets].some(sheet => sheet.href && sheet.cssRules.length > 100)"
 SCREEN_IS_DRAWN = "document.querySelector('#spice-screen canvas')?.width >= 640"
 _TELL = ("import socket, sys; s = socket.socket(socket.AF_UNIX); s.connect(sys.argv[1]); "
          "s.sendall(sys.argv[2].encode() + b'\\n'); print(s.recv(999).decode())")

@@ -19,7 +19,6 @@ from lab.test_backup import AS_ADA, CONTROLLERS, openstack, populate, state, suc
 
 OLD, NEW = "2025.1", "2026.1"
 VIP = "192.168.42.101"
-HAS_STYLES = "[...document.styleSheets].some(sheet => sheet.href && sheet.cssRules.length > 100)"
 
 
 @pytest.fixture(scope="module")
@@ -57,7 +56,7 @@ def assert_dashboards_work(plane: ControlPlane, stage: str) -> None:
             with web.window_on(plane, "localhost", VIP) as window:
                 window.log_in("https://localhost/", AS_ADA[1], AS_ADA[3])
                 window.save_screenshot(plane.file.parent / f"horizon-{stage}-{node}.png")
-                assert window.evaluate(HAS_STYLES), node
+                assert window.evaluate(web.HAS_STYLES), node
                 assert window.evaluate("typeof horizon.modals") == "object", node
     finally:
         web.serve_only_from(plane, holder, CONTROLLERS)

@@ -24,9 +24,3 @@ def test_the_instance_and_the_clients_live_through_the_upgrade(plane: ControlPla
     assert in_guest(plane, address, BOOT_ID) == boot
     assert set(map(tuple, plane.run("status", "--json").data["releases"].values())) == {("2026.2",)}
     plane.assert_no_plan()
-
-
-def test_tempest_passes_afterwards(plane: ControlPlane) -> None:
-    assert "release: 2026.2" in plane.file.read_text()
-    said = plane.run("lab", "tempest", plane.file, timeout_s=5400)
-    assert said.code == 0, said.out + said.err

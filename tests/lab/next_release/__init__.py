@@ -1,0 +1,1 @@
+"""The cloud example on OpenStack 2026.2."""

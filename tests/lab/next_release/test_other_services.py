@@ -1,0 +1,57 @@
+"""Horizon, Telemetry and Masakari are added to a running cloud. The host has no memory for all services."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime
+
+import pytest
+
+from lab.cloud import add_services, create_instance, host_of, in_guest
+from lab.conftest import on
+from lab.controlplane import ControlPlane
+from lab.optional_services import telemetry, web
+from lab.optional_services.client import NAME, eventually, openstack, shown
+
+pytestmark = [pytest.mark.on_lab("cloud-2026.2", area="other-services-2026.2"), pytest.mark.destroys_lab]
+POLL_OFTEN = "sources: [{name: often, interval: 30, meters: [cpu, volume.size]}]"
+STOPPED = '{"event":"STOPPED","cluster_status":"OFFLINE","host_status":"NORMAL"}'
+
+
+@pytest.fixture(scope="module", autouse=True)
+def address(plane: ControlPlane) -> str:
+    floating_ip = create_instance(plane)
+    for machine in plane.lab.machines:
+        on(plane.lab, machine.name, "sh", "-c", 'mkdir -p "${0%/*}" && echo "$1" > "$0"',
+           "/etc/ceilometer/polling.yaml", POLL_OFTEN)
+    add_services(plane, "horizon", "gnocchi", "aodh", "ceilometer", "masakari")
+    return floating_ip
+
+
+def test_the_dashboard_lists_the_instance(plane: ControlPlane) -> None:
+    with web.window_on(plane) as window:
+        window.log_in(f"https://{NAME}/", "admin", plane.secrets()["api.admin"])
+        web.list_instances(plane, window, "2026.2")
+        assert window.evaluate(web.HAS_STYLES)
+
+
+def test_samples_arrive_and_alarms_fire(plane: ControlPlane) -> None:
+    telemetry.use(plane, f"at-{datetime.now(UTC):%H%M%S}")
+
+
+def test_masakari_evacuates_a_compute(plane: ControlPlane, address: str) -> None:
+    """The test fences and notifies, as Pacemaker does with the layer instances."""
+    host = host_of(plane)
+    if not shown(plane, "segment list"):
+        openstack(plane, "segment create computes auto COMPUTE")
+        openstack(plane, f"segment host create {host} COMPUTE SSH computes")
+    machine = plane.lab.machine(host)
+    machine.power_off()
+    try:
+        openstack(plane, f"compute service set --down {host} nova-compute")
+        now = f"{datetime.now(UTC):%Y-%m-%dT%H:%M:%S}"
+        openstack(plane, f"notification create COMPUTE_HOST {host} {now} {STOPPED}")
+        eventually(lambda: shown(plane, "notification list")[0]["status"] == "finished", "it did not finish")
+    finally:
+        machine.power_on()
+    assert host_of(plane) != host
+    assert in_guest(plane, address, "echo reached") == "reached"
