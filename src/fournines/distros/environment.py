@@ -10,12 +10,17 @@ from importlib.resources import files
 from typing import NamedTuple
 
 from fournines.distros.distribution import Names
+from fournines.errors import FourninesError
 
 HOME = "/opt/fournines/openstack"
 PART = "part:"
 """In a release's lists of packages, a name with this prefix is a key of ``Environment.parts``."""
 INSTALLER = "installer"
 """The project that unpacks the wheels on a node."""
+
+
+class NotLocked(FourninesError):
+    """A part has been added since the lock was written."""
 
 
 class Wheel(NamedTuple):
@@ -105,7 +110,10 @@ class Environment:
         roots = {}
         for service in dict.fromkeys(part.service for part in self.parts.values()):
             names = self.parts_of(service)
-            wheels = self.wheels(names) if self._lock else ()
+            try:
+                wheels = self.wheels(names)
+            except NotLocked:   # the script that writes the lock must be able to import the release
+                wheels = ()
             digest = _digest([wheel.sha256 for wheel in wheels], [self.parts[name] for name in names],
                              self.python, self.borrowed)
             roots[service] = f"{self.link}-{service}-{digest}"
@@ -149,10 +157,13 @@ class Environment:
         return tuple(name for name, part in self.parts.items() if part.service == service)
 
     def wheels(self, parts: Iterable[str]) -> tuple[Wheel, ...]:
-        """Those that a node with these parts needs."""
+        """Those that a node with these parts needs. Raises ``NotLocked``."""
         left, names = [INSTALLER, *(name for part in parts for name in self.parts[part].projects)], set()
         while left:
             if (name := left.pop()) not in names and name not in self.borrowed:
+                if name not in self.locked:
+                    raise NotLocked(f"the lock of release {self.release} has no project {name}",
+                                    hint="write it again with scripts/openstack_lock")
                 names.add(name)
                 left += self.locked[name][1]
         return tuple(map(self.wheel, sorted(names)))
