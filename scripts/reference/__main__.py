@@ -20,6 +20,7 @@ import monitoring
 import ports
 import services
 import timers
+import what_has_run
 from example import ROOT, Example, read_example
 
 PAGES: Mapping[str, Callable[[Example], str]] = {
@@ -32,6 +33,7 @@ PAGES: Mapping[str, Callable[[Example], str]] = {
     "layout-on-nodes.md": layout.page,
     "monitoring.md": monitoring.page,
     "ports.md": lambda example: ports.page(),
+    "what-has-run.md": lambda example: what_has_run.page(),
 }
 
 

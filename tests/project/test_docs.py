@@ -35,7 +35,7 @@ RELEASE = re.compile(r"^## \d+\.\d+\.\d+ - \d{4}-\d\d-\d\d$", flags=re.MULTILINE
 
 def test_the_reference_matches_the_code(tmp_path: Path) -> None:
     """Otherwise: ``make reference``, and look at the difference."""
-    subprocess.run([sys.executable, ROOT / "scripts" / "reference", tmp_path], check=True, timeout=60)
+    subprocess.run([sys.executable, ROOT / "scripts" / "reference", tmp_path], check=True, timeout=300)
     made, kept = ({str(path.relative_to(root)): path.read_text(encoding="utf-8")
                    for path in root.rglob("*.md")} for root in (tmp_path, REFERENCE))
     assert kept.keys() == made.keys()

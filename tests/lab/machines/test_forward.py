@@ -1,3 +1,5 @@
+"""``lab forward`` makes a port of a lab reachable on the host's loopback."""
+
 from __future__ import annotations
 
 import asyncio
