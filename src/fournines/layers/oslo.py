@@ -21,6 +21,8 @@ SERVICE_PROJECT, DOMAIN = "service", "Default"
 ACTIVE_PASSIVE = "active-passive"
 # The oslo.messaging versions that added these options.
 _TRANSIENT_QUORUM_SINCE, _HOSTNAME_VERIFICATION_SINCE = (14, 7), (17, 3)
+_AGENT_LOOKUPS = ("fetch_extra_metadata", "instance_discovery_method", "identity_name_discovery",
+                  "tenant_name_discovery")
 
 
 def one_address(cluster: Cluster, layer: str) -> IPv4Address | None:
@@ -131,6 +133,14 @@ def login(site: Site, user: str) -> Section:
 def service_credentials(site: Site, user: str) -> Section:
     """``[service_credentials]``: how a Telemetry service calls other APIs."""
     return {**login(site, user), "region_name": region(site.cluster), "interface": "internal"}
+
+
+def compute_agent_reader(cluster: Cluster) -> str:
+    """The unprivileged Keystone user of Ceilometer's compute agent. Empty if the agent asks the APIs about
+    other projects, as it does before 2026.1, and so needs Ceilometer's own account."""
+    options = (*cluster.config, *(option for node in cluster.nodes for option in node.config))
+    asks_apis = any(option.service == "ceilometer" and option.name in _AGENT_LOOKUPS for option in options)
+    return "" if asks_apis or cluster.platform.release.environment is None else "ceilometer-compute"
 
 
 def key_manager(site: Site) -> dict[str, Section]:

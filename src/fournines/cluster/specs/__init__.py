@@ -11,6 +11,8 @@ from dataclasses import dataclass, field
 from ipaddress import IPv4Address
 from typing import Protocol, TypeVar, cast
 
+BACKUP_USER = "cinder-backup"
+"""The Ceph user of volume backups."""
 _Settings = TypeVar("_Settings")
 
 
@@ -37,16 +39,30 @@ class LdapDomain(Protocol):
     is_encrypted: bool
 
 
+class VolumeBackend(Protocol):
+    driver: str
+
+
+class VolumeBackups(Protocol):
+    rbd_pool: str
+
+
+class ExternalCeph(Protocol):
+    users: Mapping[str, str]
+
+
 @dataclass(frozen=True, slots=True)
 class Api:
     services: tuple[str, ...] = ()
-    volume_backends: Mapping[str, object] = field(default_factory=dict)
+    volume_backends: Mapping[str, VolumeBackend] = field(default_factory=dict)
     ldap_domains: Mapping[str, LdapDomain] = field(default_factory=dict)
+    volume_backups: VolumeBackups | None = None
+    availability_zones: str = ""
 
 
 @dataclass(frozen=True, slots=True)
 class Ceph:
-    external: object = None
+    external: ExternalCeph | None = None
 
 
 @dataclass(frozen=True, slots=True)

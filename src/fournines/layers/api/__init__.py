@@ -47,7 +47,8 @@ def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
         broker_accounts=tuple(service.broker_account for service in services if service.uses_broker),
         secrets=(*(need for service in services for need in service.needs), *records.SECRETS,
                  *settings.token_cache_secrets(cluster)),
-        rbd_clients=tuple(replace(service.rbd, nodes=members) for service in services if service.rbd))
+        rbd_clients=tuple(replace(client, nodes=members) for service in services
+                          for client in (service.rbd, *service.further_rbd) if client))
     if settings.is_active_passive(cluster):
         return replace(asked, service_resources=active_passive.resources(cluster, timers),
                        before_service_resources=(active_passive.DISABLE, *procedures.before_start(cluster)))

@@ -15,6 +15,7 @@ from fournines.blueprint.predicate import All, Fact, Not, Predicate, Test
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
 from fournines.cluster.rotation import Login, Stage
 from fournines.cluster.topology import Node
+from fournines.layers import oslo
 from fournines.layers.api import settings
 from fournines.layers.api.services import chosen
 from fournines.layers.api.services.keystone import SERVICE as KEYSTONE
@@ -34,6 +35,9 @@ VIP, MEMBER = "vip", "member"
 """The routes of the synthetic checks."""
 _CHECK = script("api", "synthetic_check.py").content.decode()
 _RESPONSE_S = 15.0
+# With Keystone's [security_compliance], anyone could otherwise lock a service out by sending wrong passwords.
+_EXEMPTIONS = ("ignore_change_password_upon_first_use", "ignore_lockout_failure_attempts",
+               "ignore_password_expiry", "ignore_user_inactivity")
 
 SECRETS = tuple(SecretNeed(name, SecretKind.PASSWORD) for name in (ADMIN_SECRET, DRILL_SECRET, OWN_SECRET))
 
@@ -74,6 +78,8 @@ def bootstrap_request(site: Site, node: Node, *, administrator: bool = False) ->
               for word in (f"--bootstrap-{interface}-url", KEYSTONE.url(site, interface))))
     secrets = {"OS_BOOTSTRAP_PASSWORD": login.password,
                **settings.own_database(site, KEYSTONE.sql_account, node)}
+    if not administrator:   # the user gets its exemptions only after its first login
+        secrets["OS_SECURITY_COMPLIANCE__CHANGE_PASSWORD_UPON_FIRST_USE"] = "false"
     return Run(site.release.command(*argv), env=secrets, user="keystone", timeout_s=300.0)
 
 
@@ -137,9 +143,10 @@ def headers(site: Site) -> dict[str, dict[str, str]]:
     return {service.name: dict(service.headers) for service in chosen(site.cluster) if service.headers}
 
 
-def mark(site: Site, *, former: bool = False) -> str:
+def mark(site: Site, *, former: bool = False, hardened: bool = True) -> str:
     """The service project's description when all records exist. The digest reveals no password."""
-    digest = hashlib.sha256(json.dumps(_desired(site, former), sort_keys=True).encode()).hexdigest()[:16]
+    desired = _desired(site, former, hardened and not former)
+    digest = hashlib.sha256(json.dumps(desired, sort_keys=True).encode()).hexdigest()[:16]
     return f"Accounts of the services, made by Fournines ({digest})"
 
 
@@ -149,11 +156,12 @@ def bootstrapped(site: Site) -> Predicate:
     return All(_endpoints(site, KEYSTONE))
 
 
-def complete(site: Site, *, former: bool = False) -> Predicate:
+def complete(site: Site, *, former: bool = False, hardened: bool = True) -> Predicate:
     """All other records were applied with the current settings, and still exist. With ``former``, by a
-    version in which Fournines had no user of its own."""
-    users = dict.fromkeys(user["name"] for user in _users(site, former))
-    return All((Fact(FACTS, "mark", desired=mark(site, former=former)),
+    version in which Fournines had no user of its own. Without ``hardened``, by one that gave the users no
+    exemptions, and the computes no reader."""
+    users = dict.fromkeys(user["name"] for user in _users(site, former, hardened and not former))
+    return All((Fact(FACTS, "mark", desired=mark(site, former=former, hardened=hardened)),
                 *(Fact(FACTS, "users", Test.HAS, user) for user in users),
                 *(Not(Fact(FACTS, "users", Test.HAS, user)) for user in _retired(site)),
                 *(Fact(FACTS, "users", Test.HAS, f"{domain.administrator}@{domain.name}")
@@ -179,14 +187,15 @@ def _endpoints(site: Site, service: ApiService) -> tuple[Fact, ...]:
                  for each in INTERFACES)
 
 
-def _desired(site: Site, former: bool = False) -> Mapping[str, JsonValue]:
-    users = _users(site, former)
+def _desired(site: Site, former: bool = False, hardened: bool = True) -> Mapping[str, JsonValue]:
+    users = _users(site, former, hardened)
     admin: JsonValue = {"user": ADMIN, "project": ADMIN_PROJECT, "password": site.secret(ADMIN_SECRET)}
     domains: list[JsonValue] = [
         {"name": each.name, "user": each.administrator, "password": site.secret(each.secret),
          "roles": [*each.roles]} for each in _domains(site)]
     return {
         **({"admin": admin} if former else {}),
+        **({"user_options": dict.fromkeys(_EXEMPTIONS, True)} if hardened else {}),
         "region": settings.spec_of(site.cluster).region,
         "roles": [*dict.fromkeys(user["role"] for user in users)],
         "projects": [settings.SERVICE_PROJECT, DRILL_PROJECT, *(() if former else (ADMIN_PROJECT,))],
@@ -206,7 +215,12 @@ def _public_url(site: Site, service: ApiService) -> dict[str, str]:
 def rotated_users(site: Site) -> dict[str, str]:
     """The users that a rotation covers, by the name of their password."""
     return {**{each.identity_secret: each.user for each in chosen(site.cluster)
-               if each.identity_secret and not each.keeps_user}, OWN_SECRET: OWN_USER}
+               if each.identity_secret and not each.keeps_user}, **_readers(site), OWN_SECRET: OWN_USER}
+
+
+def _readers(site: Site) -> dict[str, str]:
+    return {oslo.identity_secret(service.reader): service.reader
+            for service in chosen(site.cluster) if service.reader}
 
 
 def _successors(site: Site) -> dict[str, str]:
@@ -222,7 +236,7 @@ def _retired(site: Site) -> list[str]:
             if (old := site.rotation.retired(user, secret))]
 
 
-def _users(site: Site, former: bool) -> list[Mapping[str, str]]:
+def _users(site: Site, former: bool, hardened: bool) -> list[Mapping[str, str]]:
     """Service users get the role service, which lets them validate tokens, unless their service needs more.
     The drill user is a plain member."""
     services = [{"name": login.user, "password": login.password,
@@ -234,4 +248,7 @@ def _users(site: Site, former: bool) -> list[Mapping[str, str]]:
               "project": DRILL_PROJECT, "role": "member"}
     own = [{"name": login.user, "password": login.password, "project": ADMIN_PROJECT, "role": "admin"}
            for login in site.logins(OWN_USER, OWN_SECRET) if not former]
-    return [*services, drills, *own]
+    readers = [{"name": login.user, "password": login.password,
+                "project": settings.SERVICE_PROJECT, "role": "reader"}
+               for secret, user in _readers(site).items() for login in site.logins(user, secret) if hardened]
+    return [*services, *readers, drills, *own]

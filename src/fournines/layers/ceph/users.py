@@ -5,10 +5,11 @@ from __future__ import annotations
 import hashlib
 import json
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import PurePosixPath
 
 from fournines.blueprint.contribution import RbdClient, SecretKind, SecretNeed
+from fournines.cluster.specs import BACKUP_USER
 from fournines.layers.ceph.spec import ExternalCeph
 
 
@@ -75,6 +76,12 @@ def former(clients: Iterable[RbdClient]) -> tuple[User, ...]:
     """The RBD users of a cluster that an earlier version deployed. They work, so ``verify`` accepts them."""
     return tuple(User(user.entity, {**user.caps, "mon": "profile rbd"})
                  for user in rbd_users(clients).values())
+
+
+def without_backup_user(clients: Iterable[RbdClient]) -> tuple[RbdClient, ...]:
+    """The requests of earlier versions, in which the user cinder also wrote the backups."""
+    return tuple(replace(client, user="cinder") if client.user == BACKUP_USER else client
+                 for client in clients)
 
 
 def imported(monitors: Iterable[str], clients: Iterable[RbdClient]) -> tuple[User, ...]:

@@ -201,14 +201,15 @@ def apply(desired: Json) -> None:
     roles = {name: identity.ensure("roles", {"name": name}, {})["id"] for name in desired["roles"]}
     projects = {name: identity.ensure("projects", {"name": name, "domain_id": "default"},
                                       {"enabled": True})["id"] for name in desired["projects"]}
+    options = {"options": desired.get("user_options", {})}
     for user in desired["users"]:
-        ensure_user(identity, desired["url"], user, projects[user["project"]], roles[user["role"]])
+        ensure_user(identity, desired["url"], user | options, projects[user["project"]], roles[user["role"]])
     for old, new in desired.get("successors", {}).items():
         copy_access(identity, old, new)
     for name in desired.get("retired", ()):
         retire_user(identity, name)
     for domain in desired.get("domains", ()):
-        ensure_domain(identity, domain)
+        ensure_domain(identity, domain | options)
     for service in desired["services"]:
         ensure_service(identity, service, desired["region"])
     identity.ask("PATCH", f"/projects/{projects['service']}", {"project": {"description": desired["mark"]}})
@@ -239,6 +240,7 @@ def ensure_user(identity: Identity, url: str, user: Json, project: str, role: st
         found = listed[0]
         if not found["enabled"]:
             identity.ask("PATCH", f"/users/{found['id']}", {"user": {"enabled": True}})
+    set_options(identity, found, user.get("options", {}))
     identity.ask("PUT", f"/projects/{project}/users/{found['id']}/roles/{role}")
     try:
         token(url, user["name"], user["password"], user["project"])
@@ -246,6 +248,12 @@ def ensure_user(identity: Identity, url: str, user: Json, project: str, role: st
         if refusal.status != 401:
             raise
         identity.ask("PATCH", f"/users/{found['id']}", {"user": {"password": user["password"]}})
+
+
+def set_options(identity: Identity, user: Json, options: Json) -> None:
+    """Keystone keeps the user's other options, and its tokens."""
+    if any(user.get("options", {}).get(name) != value for name, value in options.items()):
+        identity.ask("PATCH", f"/users/{user['id']}", {"user": {"options": options}})
 
 
 def user_id(identity: Identity, name: str) -> str:
@@ -283,7 +291,9 @@ def ensure_domain(identity: Identity, domain: Json) -> None:
     """A service's own domain, the roles for its users, and its administrator."""
     found = identity.ensure("domains", {"name": domain["name"]}, {"enabled": True})["id"]
     roles = {name: identity.ensure("roles", {"name": name}, {})["id"] for name in ("admin", *domain["roles"])}
-    user = identity.ensure("users", {"name": domain["user"], "domain_id": found}, {"enabled": True})["id"]
+    administrator = identity.ensure("users", {"name": domain["user"], "domain_id": found}, {"enabled": True})
+    set_options(identity, administrator, domain.get("options", {}))
+    user = administrator["id"]
     identity.ask("PUT", f"/domains/{found}/users/{user}/roles/{roles['admin']}")
     login = {"methods": ["password"], "password": {"user": {"id": user, "password": domain["password"]}}}
     try:

@@ -20,7 +20,7 @@ from fournines.blueprint.requests import Run
 from fournines.blueprint.snapshot import Probe
 from fournines.cluster.topology import Cluster, Node, Stage
 from fournines.distros import PLATFORMS
-from fournines.layers import tls
+from fournines.layers import oslo, tls
 from fournines.layers.api import settings
 from fournines.layers.api.services.work import ResourceKind
 from fournines.layers.api.services.work.description import DaemonWork
@@ -241,6 +241,10 @@ class ApiService:
     """The names of the tenant's jobs with which drills exercise it."""
     work: DaemonWork = field(default_factory=DaemonWork)
     """Where its database records that work, and how a dead controller's share is settled."""
+    further_rbd: tuple[RbdClient, ...] = ()
+    """The Ceph users of its daemons that must not share the key of ``rbd``."""
+    reader: str = ""
+    """A second Keystone user for its agents on the computes, with only the role reader."""
 
     def __post_init__(self) -> None:
         if self.migrate and not self.databases:
@@ -300,6 +304,7 @@ class ApiService:
         names = (*(database.account.secret for database in self.databases),
                  *((self.broker_account.secret,) if self.uses_broker else ()),
                  *((self.identity_secret,) if self.identity_secret else ()),
+                 *((oslo.identity_secret(self.reader),) if self.reader else ()),
                  *((self.domain.secret,) if self.domain else ()))
         return (*(SecretNeed(name, SecretKind.PASSWORD) for name in dict.fromkeys(names)), *self.secrets)
 

@@ -8,6 +8,7 @@ Sources: Ceilometer's installation and administrator guides (2025.1); Debian's c
 from __future__ import annotations
 
 import json
+from dataclasses import replace
 
 from fournines.artifacts import ini, systemd
 from fournines.artifacts.document import notice
@@ -104,4 +105,5 @@ SERVICE = ApiService(
     name="ceilometer", on_demand=True, unit=UNIT, agent="", config=CONFIG, files=files,
     companions=(CENTRAL_UNIT, WATCHDOG_UNIT), probes=_probes, invariants=_invariants,
     needs_layers=("etcd", "messaging"), needs_services=("gnocchi",),
+    adapt=lambda service, cluster: replace(service, reader=oslo.compute_agent_reader(cluster)),
     identity_secret=IDENTITY_SECRET, keeps_user=True, administrator=True, client_certificate=True)

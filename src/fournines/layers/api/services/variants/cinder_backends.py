@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from fournines.blueprint.contribution import RbdClient
+from fournines.cluster.specs import BACKUP_USER
 from fournines.cluster.topology import Cluster
 from fournines.layers import backends
 from fournines.layers.api import settings
@@ -26,10 +28,18 @@ def shared_host(cluster: Cluster, name: str) -> str:
 
 
 def pools(cluster: Cluster) -> tuple[str, ...]:
-    """The RBD pools that Cinder writes to."""
-    backups = settings.spec_of(cluster).volume_backups
+    """The RBD pools that the Ceph user cinder writes to. Computes have its key."""
+    backups = None if backup_users(cluster) else settings.spec_of(cluster).volume_backups
     names = (*(each.pool for each in of_cluster(cluster).values()), backups.rbd_pool if backups else "")
     return tuple(dict.fromkeys(filter(None, names)))
+
+
+def backup_users(cluster: Cluster) -> tuple[RbdClient, ...]:
+    """cinder-backup's own Ceph user. An external cluster has one only if the file names it."""
+    backups, external = settings.spec_of(cluster).volume_backups, cluster.specs.ceph.external
+    if backups is None or not backups.rbd_pool or (external and BACKUP_USER not in external.users):
+        return ()
+    return (RbdClient(BACKUP_USER, (backups.rbd_pool,), (), "cinder"),)
 
 
 def defaults(cluster: Cluster) -> Section:
@@ -55,8 +65,9 @@ def _backups(cluster: Cluster) -> Section:
     if backups.swift:
         return {"backup_driver": "cinder.backup.drivers.swift.SwiftBackupDriver",
                 "swift_catalog_info": "object-store:swift:internalURL", "backup_swift_service_auth": True}
+    user = BACKUP_USER if backup_users(cluster) else "cinder"
     return {"backup_driver": "cinder.backup.drivers.ceph.CephBackupDriver",
-            "backup_ceph_user": backends.ceph_user(cluster, "cinder"),
+            "backup_ceph_user": backends.ceph_user(cluster, user),
             "backup_ceph_pool": backends.ceph_pool(cluster, backups.rbd_pool)}
 
 

@@ -109,6 +109,7 @@ def _with_backends(service: ApiService, cluster: Cluster) -> ApiService:
         service, companions=companions, pins_rpc=(service.unit, *companions),
         needs_layers=tuple(name for name in service.needs_layers if has_ceph or name != "ceph"),
         rbd=replace(service.rbd, pools=cinder_backends.pools(cluster)) if has_ceph and service.rbd else None,
+        further_rbd=cinder_backends.backup_users(cluster),
         registries=(replace(_REGISTRY, programs=programs),),
         packages=(*service.packages, *extra_packages(cluster)))
 
