@@ -13,6 +13,7 @@ from fournines.cluster.changes.impact import REBUILD, REMOVED, SHRINKS, Harmless
 from fournines.cluster.topology import Cluster, Node, Stage, Vip
 from fournines.layers import backends, oslo, tls
 from fournines.layers.api.specs.logins import LdapDomain, OpenIdConnect
+from fournines.layers.api.specs.offerings import Flavor, Image
 from fournines.layers.api.specs.volumes import VolumeBackend, VolumeBackups
 from fournines.layers.backends import CACHE_PORT as CACHE_PORT
 from fournines.layers.layer import Site
@@ -61,6 +62,9 @@ class ApiSettings:
     s3: Annotated[bool, _S3] = False
     name_servers: Annotated[tuple[str, ...], _NAME_SERVERS] = ()
     web_download_hosts: Harmless[tuple[str, ...]] = ()
+    standard_flavors: Harmless[bool] = False
+    flavors: Harmless[Mapping[str, Flavor]] = field(default_factory=dict)
+    images: Harmless[Mapping[str, Image]] = field(default_factory=dict)
 
 
 def spec_of(cluster: Cluster) -> ApiSettings:

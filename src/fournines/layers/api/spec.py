@@ -13,6 +13,7 @@ from fournines.cluster.notation import FQDN_PATTERN, LABEL_PATTERN, Wrong, shown
 from fournines.distros import Distro
 from fournines.layers.api.services import SERVICES, descriptions
 from fournines.layers.api.settings import DEFAULT_SERVICES, MOST_IMAGE_GIB, UPLOAD_MIB, ApiSettings
+from fournines.layers.api.specs.offerings import check_names
 
 if TYPE_CHECKING:
     ServiceName = str
@@ -21,7 +22,8 @@ else:
 
 ONCE_ONLY = ("ceilometer-central",)   # two instances would record every sample twice
 _SERVICE_OF = {"volume_backends": "cinder", "volume_backups": "cinder", "availability_zones": "nova",
-               "s3": "swift", "name_servers": "designate", "web_download_hosts": "glance"}
+               "s3": "swift", "name_servers": "designate", "web_download_hosts": "glance",
+               "standard_flavors": "nova", "flavors": "nova", "images": "glance"}
 _HOST_PATTERN = r"[a-z0-9]([a-z0-9.-]*[a-z0-9])?"
 _RETIRED = disruptive("its API and daemons stop, and it leaves the catalog. Its data stay",
                       "add it again to get it back", SHRINKS)
@@ -49,6 +51,8 @@ class ApiSpec(ApiSettings):
     name_servers: the host names in the NS records of Designate's zones. The default is the public VIP's fqdn.
     web_download_hosts: the hosts from which Glance imports images by URL. Without any, the import method
     web-download is off. Glance does not limit the size of such an image, so list only hosts that you trust.
+    standard_flavors: create the standard flavors of the Sovereign Cloud Stack. flavors: further flavors, by
+    name. images: public images, by name. apply creates those that are missing, and deletes none.
     """
 
     CHANGES = NEEDED
@@ -85,6 +89,7 @@ class ApiSpec(ApiSettings):
         self._check_features()
 
     def _check_features(self) -> None:
+        check_names(*self.flavors, *self.images)
         for key, service in _SERVICE_OF.items():
             if getattr(self, key) and service not in self.services:
                 raise Wrong(f"has {key} without the service {service}", f"remove it, or add {service}")
