@@ -15,10 +15,17 @@ from fournines.blueprint.files import NodeFile
 from fournines.layers.api import drain, settings
 from fournines.layers.layer import Site
 
+WHILE_LOCKED = "/usr/lib/fournines/while_locked"
+
 
 def path(unit: str) -> str:
     """Where the unit is written."""
     return f"/etc/systemd/system/{unit}"
+
+
+def while_locked(site: Site, service: str, lock: str) -> tuple[str, ...]:
+    """The start of a command that one controller at a time runs. It needs ``WHILE_LOCKED`` and etcdctl."""
+    return (WHILE_LOCKED, *settings.etcdctl(site.cluster, service), "lock", "--ttl=20", lock, "--")
 
 
 def unit_file(site: Site, unit: str, user: str, description: str, command: Sequence[Scalar], *,

@@ -26,7 +26,7 @@ TOKEN_CACHE = Path("/run/fournines/admin.token")
 REQUEST_S, PATIENCE_S = 120.0, 420.0
 OURS = "Managed by Fournines"
 Api = Callable[..., Json]
-"""Takes the method, the path and a body."""
+"""Takes the method, the path and a body. With ``keystone=True``, the request goes to Keystone."""
 Differences = Iterator[tuple[str, Callable[[], object]]]
 """Each in words, with what removes it. The next pass finds those that this uncovers."""
 
@@ -126,9 +126,18 @@ def name_server_pool(api: Api, desired: Json) -> Differences:
         yield "the pool of name servers", update
 
 
+def reverse_zone_quota(api: Api, zones: int) -> Differences:
+    """Of the project service. A higher quota stays, and a negative one is unlimited."""
+    (project,) = api("GET", "/projects?name=service&domain_id=default", keystone=True)["projects"]
+    path = f"/v2/quotas/{project['id']}?all_projects=true"
+    if 0 <= api("GET", path)["zones"] < zones:
+        yield f"{zones} zones for the project service", partial(api, "PATCH", path, {"zones": zones})
+
+
 KINDS: dict[str, Callable[[Api, Any], Differences]] = {
     "volume types": volume_types, "availability zones": availability_zones, "LDAP domains": ldap_domains,
-    "identity provider": identity_provider, "name server pool": name_server_pool}
+    "identity provider": identity_provider, "name server pool": name_server_pool,
+    "quota of reverse zones": reverse_zone_quota}
 
 
 def create(differences: Callable[[], Differences]) -> None:
@@ -156,8 +165,9 @@ def main(command: str, kind: str) -> None:
         token, described = cached_login(given["login"], TOKEN_CACHE)
         url = given["url"].replace("%(project_id)s", described["project"]["id"])
 
-        def api(method: str, path: str, body: Json | None = None) -> Json:
-            return ask(method, url + path, body, {"X-Auth-Token": token}, REQUEST_S)[0]
+        def api(method: str, path: str, body: Json | None = None, *, keystone: bool = False) -> Json:
+            root = given["login"]["url"] if keystone else url
+            return ask(method, root + path, body, {"X-Auth-Token": token}, REQUEST_S)[0]
 
         differences = partial(KINDS[kind], api, given["wanted"])
         if command == "create":

@@ -22,6 +22,7 @@ from fournines.layers.api.services.dns import bind
 from fournines.layers.api.services.service import ApiRecords, ApiService, Database, Endpoint
 from fournines.layers.api.services.work import others
 from fournines.layers.layer import Site
+from fournines.layers.shipped_library import script
 
 UNIT, CENTRAL_UNIT = "designate-api.service", "designate-central.service"
 CONFIG, CENTRAL_CONFIG = "/etc/designate/designate.conf", "/etc/designate/fournines-central.conf"
@@ -32,12 +33,13 @@ DESIGNATE_WSGI = uwsgi.Application("designate", "designate-api", "", PORT, threa
 _DAEMONS = ("central", "mdns", "producer", "worker")
 _DEFAULT_POOL = "794ccc2c-d751-44fe-b57f-8894c9f5c842"
 _ZONES = "/v2/zones?limit=1"
+_REVERSE_ZONES = 10_000   # one for each IPv4 /24 and IPv6 /120. Neutron never deletes them.
 
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     """Its configuration, pool, uWSGI settings and units, and the name server's files."""
     # Only central gets etcd, for its locks. Producers would share the zones through a group, which they do
-    # not rejoin after an outage of etcd. Without it, each runs all periodic tasks, which may be repeated.
+    # not rejoin after an outage of etcd. So only one runs: two could give two versions of a zone one serial.
     locks = ini.oslo({"coordination": {"backend_url": settings.coordination_url(site, "designate")}})
     return (
         NodeFile(CONFIG, ini.emit(_config(site, node)).encode(), 0o640, "root", "designate", secret=True),
@@ -47,11 +49,17 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
         units.unit_file(site, UNIT, "designate", "OpenStack DNS API",
                         uwsgi.command(UWSGI, site.distribution.layout), port=PORT),
         *(units.companion_file(site, f"designate-{daemon}.service", "designate", f"OpenStack DNS {daemon}",
-                               (site.release.program(f"designate-{daemon}"), f"--config-file={CONFIG}",
-                                *((f"--config-file={CENTRAL_CONFIG}",) if daemon == "central" else ())))
-          for daemon in _DAEMONS),
+                               _command(site, daemon)) for daemon in _DAEMONS),
+        script("api", units.WHILE_LOCKED),
         *bind.files(site, node),
     )
+
+
+def _command(site: Site, daemon: str) -> tuple[str, ...]:
+    command = (site.release.program(f"designate-{daemon}"), f"--config-file={CONFIG}")
+    if daemon == "producer":
+        return (*units.while_locked(site, "designate", "designate-producer"), *command)
+    return (*command, f"--config-file={CENTRAL_CONFIG}") if daemon == "central" else command
 
 
 def _config(site: Site, node: Node) -> ini.Document:
@@ -99,14 +107,18 @@ def _pool(cluster: Cluster) -> dict[str, object]:
 def _records(site: Site) -> tuple[ApiRecords, ...]:
     command = site.release.command("designate-manage", "pool", "update", f"--file={POOLS}")
     # A name server that finds no catalog zone waits for minutes before it asks again.
-    return (ApiRecords("name server pool",
-                       {"command": command, "description": _pool(site.cluster)["description"]},
-                       "zones are published on the pool's servers", before_start=(bind.UNIT,),
-                       needs=(restart_of("api", CENTRAL_UNIT),)),)
+    pool = ApiRecords("name server pool",
+                      {"command": command, "description": _pool(site.cluster)["description"]},
+                      "zones are published on the pool's servers", before_start=(bind.UNIT,),
+                      needs=(restart_of("api", CENTRAL_UNIT),))
+    quota = ApiRecords("quota of reverse zones", _REVERSE_ZONES,
+                       "Neutron keeps all tenants' reverse zones in one project", needs=(pool.step,))
+    return (pool, quota) if "neutron" in settings.spec_of(site.cluster).services else (pool,)
 
 
 def _with_name_server(service: ApiService, cluster: Cluster) -> ApiService:
-    return replace(service, packages=(*service.packages, *cluster.platform.distribution.packages.name_server))
+    packages = cluster.platform.distribution.packages
+    return replace(service, packages=(*service.packages, *packages.name_server, *packages.etcd_client))
 
 
 SERVICE = ApiService(

@@ -20,12 +20,12 @@ from fournines.layers.api.services import cinder, work
 from fournines.layers.api.services.service import ApiService, Registry
 from fournines.layers.api.services.variants import cinder_backends
 from fournines.layers.api.services.work import cinder as cinder_work
+from fournines.layers.api.units import WHILE_LOCKED
 from fournines.layers.layer import Site
 from fournines.layers.shipped_library import script
 
 SCHEDULER_UNIT, VOLUME_UNIT = "cinder-scheduler.service", cinder_work.VOLUME_UNIT
 SINGLE_UNIT, BACKUP_UNIT = "cinder-volume-single.service", cinder_work.BACKUP_UNIT
-WHILE_LOCKED = "/usr/lib/fournines/while_locked"
 # A stopping daemon takes no new request, and has this long for those that it has.
 _GRACE_S = 300
 _STOP = {"TimeoutStopSec": _GRACE_S + 30}
@@ -52,8 +52,8 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
 def _single_unit(site: Site, config: str) -> tuple[NodeFile, ...]:
     """The environment overrides cinder.conf. Only the script gets SIGTERM, so that it keeps the lock until
     cinder-volume has finished."""
-    command = (WHILE_LOCKED, *settings.etcdctl(site.cluster, "cinder"), "lock", "--ttl=20", "cinder-volume",
-               "--", site.release.program("cinder-volume"), config)
+    command = (*units.while_locked(site, "cinder", "cinder-volume"), site.release.program("cinder-volume"),
+               config)
     names = ",".join(_not_clustered(site.cluster))
     return (script("api", WHILE_LOCKED),
             units.companion_file(site, SINGLE_UNIT, "cinder", "OpenStack Block Storage, on one controller",
