@@ -70,6 +70,7 @@ def server(site: Site, spec: DatabaseSpec, node: Node) -> ini.Document:
         "max_connections": connections.limit(site.cluster, "database"),
         "default_storage_engine": "InnoDB",
         "innodb_buffer_pool_size": f"{spec.buffer_pool_mib}M",
+        **({"innodb_log_file_size": f"{spec.redo_log_mib}M"} if spec.redo_log_mib else {}),
         # Galera replicates rows, and its appliers insert in another order than the writer.
         "binlog_format": "ROW",
         "innodb_autoinc_lock_mode": 2,

@@ -26,7 +26,9 @@ class DatabaseSpec:
     ``serve_as_donor``, a member keeps serving clients while it sends a state transfer.
 
     ``buffer_pool_mib`` is InnoDB's cache. Give it what the data need and the node can spare. By default,
-    ``max_connections`` follows the controllers, services and workers, and is at least 2000."""
+    ``max_connections`` follows the controllers, services and workers, and is at least 2000. ``redo_log_mib``
+    is InnoDB's redo log, or 0 for MariaDB's 96 MiB. A state transfer fails if the donor overwrites the log
+    before it is copied, so give a busy cloud 1024 or more."""
 
     CHANGES = NEEDED
 
@@ -39,6 +41,7 @@ class DatabaseSpec:
     max_connections: Harmless[int] = 0
     applier_threads: Harmless[int] = 4
     serve_as_donor: Harmless[bool] = True
+    redo_log_mib: Harmless[int] = 0
 
     def __post_init__(self) -> None:
         """Sizes and counts must be positive, and only active-passive can move existing data."""
@@ -50,3 +53,5 @@ class DatabaseSpec:
                 raise ValueError(f"{name} must be at least 1")
         if self.max_connections < 0:
             raise ValueError("max_connections must be at least 1, or 0 to derive it")
+        if self.redo_log_mib and not 4 <= self.redo_log_mib <= 524288:
+            raise ValueError("redo_log_mib must be from 4 to 524288, or 0 for MariaDB's default")

@@ -60,6 +60,7 @@ def server(site: Site, spec: DatabaseSpec) -> ini.Document:
         "innodb_buffer_pool_size": pool,
         # The default reserves 8 TiB of address space, which not every machine allows.
         "innodb_buffer_pool_size_max": pool,
+        **({"innodb_log_file_size": f"{spec.redo_log_mib}M"} if spec.redo_log_mib else {}),
         # An acknowledged write is on this disk, and by DRBD's protocol C on the other node's too.
         "innodb_flush_log_at_trx_commit": 1,
         # The default since 11.0, which deprecates the option.
