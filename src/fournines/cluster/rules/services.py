@@ -5,10 +5,12 @@ None is an error, because operators may provide those parts themselves.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator
 
 from fournines.cluster.document import Problem
-from fournines.cluster.topology import Cluster
+from fournines.cluster.specs import BACKUP_USER
+from fournines.cluster.topology import COMPUTE, GATEWAY, Cluster
 from fournines.distros import PLATFORMS
 
 IMAGES_MOUNT = "/var/lib/glance/images"
@@ -40,13 +42,42 @@ def incomplete_services(cluster: Cluster) -> Iterator[Problem]:
                       "add firewall: {} under layers")
     if cluster.remote_nodes and cluster.specs.compute.disks == "local":
         yield Problem(("layers", "compute", "disks"), "instance recovery cannot bring back a local disk: it "
-                      "rebuilds such an instance from its image, and only its volumes keep their data",
+                      "rebuilds such an instance from its image, and only its volumes keep their data. "
+                      "node resume then deletes the former disk, even if it is intact",
                       "boot the instances that matter from volumes, or write disks: ceph")
     for name, domain in api.ldap_domains.items():
         if not domain.is_encrypted:
             yield Problem(("layers", "api", "ldap_domains", name, "urls"),
                           f"the passwords of domain {name} would cross the network in plain text",
                           "write ldaps:// URLs, or use_tls: true under options")
+    yield from _volume_risks(cluster)
+    yield from _zones_of_one(cluster)
+
+
+def _volume_risks(cluster: Cluster) -> Iterator[Problem]:
+    api, external = cluster.specs.api, cluster.specs.ceph.external
+    for name, backend in api.volume_backends.items():
+        if backend.driver.startswith("cinder.volume.drivers.lvm."):
+            yield Problem(("layers", "api", "volume_backends", name, "driver"),
+                          f"the LVM driver keeps the volumes of {name} on one controller's disks, but any "
+                          "controller may run it, and the others cannot find them",
+                          "use a pool, an NFS share, or a storage array that every controller reaches")
+    if external and api.volume_backups and api.volume_backups.rbd_pool and BACKUP_USER not in external.users:
+        yield Problem(("layers", "api", "volume_backups"),
+                      "backups use the Ceph user of volumes, so any compute's key can delete them",
+                      f"add {BACKUP_USER}: {BACKUP_USER} to users under external, and give the users what "
+                      "fournines ceph external-setup prints")
+
+
+def _zones_of_one(cluster: Cluster) -> Iterator[Problem]:
+    kind = cluster.specs.api.availability_zones
+    for role, effect in ((COMPUTE, "an instance that was started there can be neither drained nor recovered"),
+                         (GATEWAY, "a router that asks for only that zone has no second gateway")):
+        sizes = Counter(node.domains[kind] for node in cluster.with_role(role) if kind in node.domains)
+        if zones := [zone for zone, size in sizes.items() if size == 1]:
+            subject = f"each of the zones {', '.join(zones)}" if zones[1:] else f"the zone {zones[0]}"
+            yield Problem(("layers", "api", "availability_zones"), f"{subject} has one {role}, so {effect}",
+                          f"give every zone two {role}s, or choose a larger failure domain")
 
 
 def _shares_images(cluster: Cluster) -> bool:

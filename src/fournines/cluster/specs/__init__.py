@@ -81,6 +81,7 @@ class Firewall:
 @dataclass(frozen=True, slots=True)
 class Host:
     hosts: Mapping[str, IPv4Address] = field(default_factory=dict)
+    log_server: str = ""
 
 
 @dataclass(frozen=True, slots=True)

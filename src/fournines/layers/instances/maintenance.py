@@ -56,6 +56,9 @@ def drain(site: Site, node: str) -> Work:
 def reconnect(site: Site, node: str) -> Work:
     """Each step ends one way in which the compute could still be evacuated."""
     over = health.NoRecoveryDue(site.controllers, node)
+    why = "it is watched again, and nova-compute may start"
+    if site.cluster.specs.compute.disks == "local":
+        why += ", which deletes the local disks of evacuated instances"
     return no_recovery_due(site, node).then(_step(
         site, f"close the recovery of {node}", "its fencing is then no longer reported to Masakari",
         (BANS, "drain", node), done=_has(site, node, STATES, "ban", "fenced", Test.NE), only_if=over,
@@ -65,7 +68,7 @@ def reconnect(site: Site, node: str) -> Work:
         only_if=Fact(RECORDED, f"{node}.busy", desired=False),
         refusal="Masakari changes no host while it recovers one; run the command again afterwards",
     )).then(_step(
-        site, f"let Pacemaker connect to {node}", "it is watched again, and nova-compute may start",
+        site, f"let Pacemaker connect to {node}", why,
         (BANS, "lift", node), done=_has(site, node, STATES, "ban", ""), only_if=over))
 
 
