@@ -72,6 +72,9 @@ def _config(site: Site, node: Node) -> ini.Document:
             "stack_domain_admin": STACK_DOMAIN.administrator,
             "stack_domain_admin_password": site.secret(STACK_DOMAIN.secret),
             "server_keystone_endpoint_type": "public",
+            "reauthentication_auth_method": "trusts",   # the caller's token may expire at any time
+            # Aodh then needs a trust of its own from Heat's, for an alarm that signals a stack.
+            **({"allow_trusts_redelegation": True} if "aodh" in spec.services else {}),
             **messaging["DEFAULT"],
         },
         "clients": {"endpoint_type": "internalURL"},

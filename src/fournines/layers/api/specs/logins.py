@@ -62,6 +62,8 @@ class OpenIdConnect:
     user_claim: the claim with a user's name. groups_claim: the claim with their groups. A user is a member
     of those that exist in the domain. scopes: what the dashboard's login asks for.
     ca: a PEM file with the provider's CA, unless the nodes trust it already.
+    membership_days: how long after a user's last login their groups still count for their application
+    credentials and Heat stacks.
     """
 
     issuer: Annotated[str, _OTHER_PROVIDER]
@@ -71,6 +73,7 @@ class OpenIdConnect:
     groups_claim: Harmless[str] = "groups"
     scopes: Harmless[tuple[str, ...]] = ("openid", "profile")
     ca: Harmless[str] = ""
+    membership_days: Harmless[int] = 7
 
     def __post_init__(self) -> None:
         for key, value, pattern, example in (
@@ -84,3 +87,10 @@ class OpenIdConnect:
                 raise Wrong(f"has {key} {shown(value)}", f"write something like {example}")
         if "openid" not in self.scopes:
             raise Wrong("has scopes without openid", "add openid")
+        if not 1 <= self.membership_days <= 3650:
+            raise Wrong(f"has membership_days {self.membership_days}", "write 1 to 3650")
+
+    @property
+    def metadata_url(self) -> str:
+        """The provider's discovery document."""
+        return f"{self.issuer.rstrip('/')}/.well-known/openid-configuration"

@@ -48,6 +48,7 @@ def sections(site: Site) -> dict[str, Section]:
     dashboard = f"{site.cluster.tls.scheme}://{settings.public_host(site)}/auth/websso/"
     return {"auth": {"methods": f"{PROTOCOL},password,token,oauth1,mapped,application_credential"},
             "federation": {"assertion_prefix": _PREFIX,
+                           "default_authorization_ttl": spec.openid_connect.membership_days * 24 * 60,
                            **({"trusted_dashboard": dashboard} if "horizon" in spec.services else {})},
             } if spec.openid_connect else {}
 
@@ -67,7 +68,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
 def _config(site: Site, node: Node, provider: OpenIdConnect) -> str:
     layout, client = site.distribution.layout, provider.client_id
     secret = writable(site.secret(CLIENT_SECRET), f"the secret {CLIENT_SECRET}", refuse='"\\$:')
-    metadata = f"{provider.issuer.rstrip('/')}/.well-known/openid-configuration"
+    metadata = provider.metadata_url
     login = f"OS-FEDERATION/identity_providers/{provider.name}/protocols/{PROTOCOL}"
     modules = "".join(f"LoadModule {name}_module {layout.apache_modules}/mod_{name}.so\n"
                       for name in _MODULES)
@@ -94,6 +95,7 @@ OIDCOAuthServerMetadataURL {metadata}
 OIDCOAuthClientID {client}
 OIDCOAuthClientSecret "{secret}"
 OIDCCABundlePath {AUTHORITY if provider.ca else layout.trust_bundle}
+OIDCHTTPTimeoutLong 10
 OIDCCryptoPassphrase "{site.secret(COOKIE_SECRET)}"
 OIDCSessionType client-cookie
 OIDCXForwardedHeaders X-Forwarded-Proto
@@ -122,7 +124,8 @@ def records(site: Site) -> tuple[ApiRecords, ...]:
         return ()
     rules = [{"remote": [{"type": f"{_PREFIX}sub"}, {"type": _PREFIX + provider.user_claim}],
               "local": [{"user": {"id": "{0}", "name": "{1}"}}]},
-             {"remote": [{"type": _PREFIX + provider.groups_claim}],
+             # If any group contains "name", Keystone takes all for JSON objects, which name their own domain.
+             {"remote": [{"type": _PREFIX + provider.groups_claim, "blacklist": ["name"], "regex": True}],
               "local": [{"groups": "{0}", "domain": {"name": provider.name}}]}]
     return (ApiRecords("identity provider", {"name": provider.name, "rules": rules},
                        "Keystone maps the provider's claims to users and groups"),)
