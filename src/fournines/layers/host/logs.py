@@ -91,10 +91,13 @@ def contribution(site: Site) -> Contribution:
         packages=dict.fromkeys(nodes, packages(cluster)), files=dict.fromkeys(nodes, files),
         services=(Service(unit, nodes, tuple(each.path for each in files), started),),
         probes=(active(RUNS, unit, nodes), reaches),
-        invariants=(Invariant("every node forwards its journal",
-                              OnEvery(nodes, All((Fact(RUNS), Fact(REACHES)))),
+        invariants=(Invariant("every node forwards its journal", OnEvery(nodes, Fact(RUNS)),
                               f"check the log server, and read journalctl -u {unit} on that node",
-                              Severity.WARNING),))
+                              Severity.WARNING),
+                    Invariant(f"the log server {host}:{port} accepts connections",
+                              OnEvery(nodes, Fact(REACHES)),
+                              "check that server. The nodes send what it has missed when it is back",
+                              Severity.WARNING)))
 
 
 def after_change(site: Site, former: Sequence[Cluster]) -> Work:

@@ -142,6 +142,10 @@ def _show_unmet(console: Console, status: Status) -> None:
         verdict = ("does not hold: ", BAD) if each.holds is False else (f"{UNKNOWN}: ", DOUBTFUL)
         console.print(line(verdict, each.name))
         console.print(line((f"  {_merged(each.reason, status.nodes)}", QUIET)))
+    for warning in status.warnings:
+        if warning.holds is False:
+            console.print(line(("warning, does not hold: ", DOUBTFUL), warning.name))
+            console.print(line((f"  {_merged(warning.reason, status.nodes)}", QUIET)))
     failing = sum(each.holds is False for each in status.unmet)
     counts = {"failing": failing, "unknown": len(status.unmet) - failing,
               "with a warning": len(status.warnings)}
