@@ -68,6 +68,8 @@ layers:
     services: [keystone, glance, placement, nova, neutron, cinder, swift, octavia, heat, horizon,
                gnocchi, aodh, ceilometer, masakari, barbican, designate]
     volume_backups: {}          # into Ceph
+    quotas: {}                  # for Glance, Swift, Barbican and others that have none
+    scratch: {}                 # bounded space for images; in a lab, {size_gib: 1, in_memory: true}
     s3: true                    # on Swift's port
     notifications: true         # Ceilometer reads them
   compute: {consoles: [novnc, spice]}

@@ -55,7 +55,7 @@ def summary(example: Path) -> str:
 
 
 def from_example(name: str, file: Path) -> Written:
-    """Copy an example with the files that it names, and turn on the firewall.
+    """Copy an example with the files that it names, and turn on the firewall and the quotas.
 
     Raises ``FourninesError`` if there is no such example, or if the file exists.
     """
@@ -69,10 +69,18 @@ def from_example(name: str, file: Path) -> Written:
     text = known[name].read_text(encoding="utf-8")
     if re.fullmatch(r"[\w./-]+", str(file)):   # for the commands in its comments
         text = text.replace(f"examples/{name}.yaml", str(file))
-    text, skipped = _secured(text)
+    text, skipped = _secured(_with_quotas(text))
     _create(file, text)
     _copy_named_files(known[name], text, file.parent)
     return Written(file, _errors(text, file), skipped=skipped)
+
+
+def _with_quotas(text: str) -> str:
+    """The layer api is either on one line or a block. A VIP may have its name too."""
+    if "quotas:" in text:
+        return text
+    text = re.sub(r"(?m)^(  api: +\{services:.*)\}", r"\1, quotas: {}}", text)
+    return text.replace("\n  api:\n", "\n  api:\n    quotas: {}\n")
 
 
 def _secured(text: str) -> tuple[str, tuple[Finding, ...]]:

@@ -83,6 +83,7 @@ class Packages:
     rsync: Names = ("rsync",)
     xfs: Names = ("xfsprogs",)
     spice: Names = ()   # a SPICE server, if QEMU's package has none
+    ext4: Names = ("e2fsprogs",)
 
 
 @dataclass(frozen=True, slots=True)

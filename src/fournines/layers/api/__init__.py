@@ -24,6 +24,7 @@ from fournines.layers.api import (
     procedures,
     records,
     rules,
+    scratch,
     settings,
     stray_keys,
     upload_room,
@@ -71,6 +72,8 @@ def _contribute(site: Site) -> Contribution:
     services = chosen(site.cluster)
     packages = tuple(dict.fromkeys((*(name for service in services for name in service.packages),
                                     *site.release.packages["api"], *site.distribution.packages.wsgi_server)))
+    if scratch.is_on_disk(site.cluster):
+        packages += site.distribution.packages.ext4
     directories = tuple(item for service in services for item in service.directories)
     is_active_passive = settings.is_active_passive(site.cluster)
     agents = shipped(service.agent for service in services) if is_active_passive else ()
@@ -79,7 +82,7 @@ def _contribute(site: Site) -> Contribution:
         packages=dict.fromkeys(site.controllers, packages),
         directories=dict.fromkeys(site.controllers, directories),
         files={node.name: (script("api", records.SCRIPT), *library("openstack_rest"), *cloud.files(site),
-                           *keys, *agents,
+                           *keys, *agents, *scratch.files(site.cluster),
                            *(() if is_active_passive else agent_check.files(site, node)),
                            *(item for service in services
                              for item in (*service.files(site, node), *service.manage_files(site))),

@@ -79,7 +79,7 @@ def bootstrap_request(site: Site, node: Node, *, administrator: bool = False) ->
     secrets = {"OS_BOOTSTRAP_PASSWORD": login.password,
                **settings.own_database(site, KEYSTONE.sql_account, node)}
     if not administrator:   # the user gets its exemptions only after its first login
-        secrets["OS_SECURITY_COMPLIANCE__CHANGE_PASSWORD_UPON_FIRST_USE"] = "false"
+        secrets["OS_SECURITY_COMPLIANCE__CHANGE_PASSWORD_UPON_FIRST_USE"] = "false"  # noqa: S105
     return Run(site.release.command(*argv), env=secrets, user="keystone", timeout_s=300.0)
 
 

@@ -12,6 +12,7 @@ from fournines.blueprint.contribution import BrokerAccount, SecretKind, SecretNe
 from fournines.cluster.changes.impact import REBUILD, REMOVED, SHRINKS, Harmless, disruptive, impossible
 from fournines.cluster.topology import Cluster, Node, Stage, Vip
 from fournines.layers import backends, oslo, tls
+from fournines.layers.api.specs.limits import MOVES_STAGING, Quotas, Scratch
 from fournines.layers.api.specs.logins import LdapDomain, OpenIdConnect
 from fournines.layers.api.specs.offerings import Flavor, Image
 from fournines.layers.api.specs.volumes import VolumeBackend, VolumeBackups
@@ -65,11 +66,24 @@ class ApiSettings:
     standard_flavors: Harmless[bool] = False
     flavors: Harmless[Mapping[str, Flavor]] = field(default_factory=dict)
     images: Harmless[Mapping[str, Image]] = field(default_factory=dict)
+    quotas: Harmless[Quotas | None] = None
+    scratch: Annotated[Scratch | None, MOVES_STAGING] = None
 
 
 def spec_of(cluster: Cluster) -> ApiSettings:
     """The settings of this layer."""
     return cluster.spec(ApiSettings) or ApiSettings()
+
+
+def quotas(cluster: Cluster) -> Quotas:
+    """Without the setting, nothing is limited."""
+    return spec_of(cluster).quotas or Quotas(image_gib=0, object_gib=0, records=0)
+
+
+def record_quotas(cluster: Cluster, *options: str) -> Section:
+    """These options with the quota of records, if there is one."""
+    limit = quotas(cluster).records
+    return dict.fromkeys(options, limit) if limit else {}
 
 
 def is_active_passive(cluster: Cluster) -> bool:

@@ -13,6 +13,7 @@ from fournines.cluster.notation import FQDN_PATTERN, LABEL_PATTERN, Wrong, shown
 from fournines.distros import Distro
 from fournines.layers.api.services import SERVICES, descriptions
 from fournines.layers.api.settings import DEFAULT_SERVICES, MOST_IMAGE_GIB, UPLOAD_MIB, ApiSettings
+from fournines.layers.api.specs.limits import Quotas
 from fournines.layers.api.specs.offerings import check_names
 
 if TYPE_CHECKING:
@@ -53,6 +54,8 @@ class ApiSpec(ApiSettings):
     web-download is off. Glance does not limit the size of such an image, so list only hosts that you trust.
     standard_flavors: create the standard flavors of the Sovereign Cloud Stack. flavors: further flavors, by
     name. images: public images, by name. apply creates those that are missing, and deletes none.
+    quotas: default quotas for the services that have none. scratch: bound the space that imports and
+    conversions of images take on a controller.
     """
 
     CHANGES = NEEDED
@@ -87,6 +90,16 @@ class ApiSpec(ApiSettings):
         if not self.region.strip() or self.region != self.region.strip():
             raise Wrong(f'has region "{self.region}"', "write a name such as RegionOne")
         self._check_features()
+        self._check_limits()
+
+    def _check_limits(self) -> None:
+        if self.scratch and "glance" not in self.services:
+            raise Wrong("has scratch without the service glance", "remove it, or add glance")
+        for key, service in (("image_gib", "glance"), ("object_gib", "swift")):
+            is_set = self.quotas and getattr(self.quotas, key) not in (0, getattr(Quotas(), key))
+            if is_set and service not in self.services:
+                raise Wrong(f"has the quota {key} without the service {service}",
+                            f"remove it, or add {service}")
 
     def _check_features(self) -> None:
         check_names(*self.flavors, *self.images)

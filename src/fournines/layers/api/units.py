@@ -29,15 +29,17 @@ def while_locked(site: Site, service: str, lock: str) -> tuple[str, ...]:
 
 
 def unit_file(site: Site, unit: str, user: str, description: str, command: Sequence[Scalar], *,
-              port: int = 0, mount: str = "", further: Mapping[str, Scalar] | None = None) -> NodeFile:
+              port: int = 0, mount: str = "", further: Mapping[str, Scalar] | None = None,
+              before_start: Sequence[str] = ()) -> NodeFile:
     """A unit that runs ``command`` as ``user``.
 
     For active-active, systemd restarts it indefinitely, and a unit with a ``port`` drains before it stops.
     For active-passive, only Pacemaker starts and restarts it. With ``mount``, it starts only if that path is
-    mounted. ``further`` goes into its section Service.
+    mounted. ``further`` goes into its section Service, and ``before_start`` into ``ExecStartPre``.
     """
     is_active_passive = settings.is_active_passive(site.cluster)
     balanced = port > 0 and not is_active_passive
+    is_mounted = [systemd.command(("/usr/bin/mountpoint", "-q", mount))] if mount else []
     wants: Mapping[str, Scalar] = {
         "Description": f"{description} (written by Fournines)",
         "After": f"network-online.target {drain.TELLS}" if balanced else "network-online.target",
@@ -54,7 +56,7 @@ def unit_file(site: Site, unit: str, user: str, description: str, command: Seque
             "WorkingDirectory": "~",
             "RuntimeDirectory": f"{user} lock/{user}{f' {drain.directory(user)}' if balanced else ''}",
             "CacheDirectory": user,
-            **({"ExecStartPre": systemd.command(("/usr/bin/mountpoint", "-q", mount))} if mount else {}),
+            "ExecStartPre": [*is_mounted, *before_start],
             "ExecStart": systemd.command(command),
             **site.release.unit_settings_of(user),
             **({} if is_active_passive else {"Restart": "always",
@@ -69,7 +71,7 @@ def unit_file(site: Site, unit: str, user: str, description: str, command: Seque
 
 
 def companion_file(site: Site, unit: str, user: str, description: str, command: Sequence[Scalar],
-                   further: Mapping[str, Scalar] | None = None, service: str = "") -> NodeFile:
+                   further: Mapping[str, systemd.Value] | None = None, service: str = "") -> NodeFile:
     """A unit for another daemon of an active/active service. It has no runtime directory, because systemd
     would remove that from under the service's other units when this one stops. ``further`` goes into its
     section Service. ``service`` is the one that it belongs to, if it has another user.

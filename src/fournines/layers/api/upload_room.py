@@ -24,11 +24,17 @@ _SPACE = ('for directory; do [ -d "$directory" ] || continue; '
           'echo "$(stat -L -c %d "$directory") $(stat -f -c "%a %S" "$directory")"; done')
 
 
+def request(*directories: str) -> Run:
+    """For ``parse_room``: the space of the database and of these directories."""
+    return Run(("sh", "-c", _SPACE, "sh", DATABASE, *directories), timeout_s=10)
+
+
 def probes(site: Site) -> Iterator[Probe]:
     """None unless ``max_image_gib`` is set."""
-    if settings.spec_of(site.cluster).max_image_gib:
-        request = Run(("sh", "-c", _SPACE, "sh", DATABASE, glance.STAGING, *_local_store(site)), timeout_s=10)
-        yield Probe(ROOM, dict.fromkeys(site.controllers, request), parse_room)
+    spec = settings.spec_of(site.cluster)
+    if spec.max_image_gib:
+        staging = () if spec.scratch else (glance.STAGING,)
+        yield Probe(ROOM, dict.fromkeys(site.controllers, request(*staging, *_local_store(site))), parse_room)
 
 
 def invariants(site: Site) -> Iterator[Invariant]:

@@ -5,14 +5,23 @@ from __future__ import annotations
 from dataclasses import replace
 
 from fournines.blueprint.contribution import Contribution
-from fournines.layers.api.housekeeping import api_records, name_servers, purge, tenant_work, unused_units
+from fournines.layers.api.housekeeping import (
+    api_records,
+    name_servers,
+    outside_servers,
+    purge,
+    scratch_room,
+    tenant_work,
+    unused_units,
+)
 from fournines.layers.api.tenant_work import pauses, watchdog
 from fournines.layers.layer import Site
 
 
 def added(site: Site, part: Contribution) -> Contribution:
     """The layer's contribution with that of each module here."""
-    for module in (purge, unused_units, name_servers, api_records, tenant_work, watchdog, pauses):
+    for module in (purge, unused_units, name_servers, api_records, tenant_work, watchdog, pauses,
+                   scratch_room, outside_servers):
         more = module.contribute(site)
         part = replace(
             part, files={node: (*files, *more.files.get(node, ())) for node, files in part.files.items()},

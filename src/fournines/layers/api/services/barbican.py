@@ -41,6 +41,8 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
 
 
 def _config(site: Site) -> ini.Document:
+    quotas = settings.record_quotas(site.cluster, "quota_secrets", "quota_orders", "quota_containers",
+                                    "quota_consumers")
     return ini.oslo({
         # Without host_href, a secret's URL has the host that the client used.
         "DEFAULT": {"use_stderr": True, "host_href": "", "default_log_levels":
@@ -50,6 +52,7 @@ def _config(site: Site) -> ini.Document:
         "oslo_middleware": {"enable_proxy_headers_parsing": True},
         # Barbican's old policies, still its default, refuse the role member.
         "oslo_policy": {"enforce_new_defaults": True, "enforce_scope": True},
+        **({"quotas": quotas} if quotas else {}),
         # The first key encrypts, and all decrypt.
         "simple_crypto_plugin": {"kek": FernetKeys.from_json(site.secret(MASTER_KEY)).keys[::-1]},
     })

@@ -15,7 +15,7 @@ from fournines.blueprint.requests import Run
 from fournines.cluster.topology import Cluster, Node
 from fournines.distros import Patch
 from fournines.layers import oslo
-from fournines.layers.api import settings, units, uwsgi
+from fournines.layers.api import scratch, settings, units, uwsgi
 from fournines.layers.api.services import work
 from fournines.layers.api.services.service import ApiService, Database, Endpoint
 from fournines.layers.api.services.work import others
@@ -29,7 +29,6 @@ SCRIPT = "/usr/lib/fournines/glance_api.py"
 PORT = 9292
 IMAGES, STAGING, TASKS = "/var/lib/glance/images", "/var/lib/glance/staging", "/var/lib/glance/tasks"
 IDENTITY_SECRET = "api.glance.identity"  # noqa: S105 - its name in the secret store
-_STORES = {"local": IMAGES, "os_glance_staging_store": STAGING, "os_glance_tasks_store": TASKS}
 _CHUNK_BYTES = 1024 * 1024   # each chunk is a round trip to a thread; the default is 64 KiB
 # Each upload or download holds a thread. Clients upload in chunks, and uWSGI would refuse those above 1 MiB.
 GLANCE_WSGI = uwsgi.Application("glance", "glance-api", "", PORT, threads=16,
@@ -54,12 +53,14 @@ def with_server(service: ApiService, cluster: Cluster) -> ApiService:
 
 def server_files(site: Site, node: Node, mount: str = "") -> tuple[NodeFile, ...]:
     """Its unit, with uWSGI's settings or the wrapper script."""
+    before_start = scratch.before_start(site.cluster, "glance")
     if _uses_uwsgi(site.cluster):
         pause = {"chunked-input-timeout": round(site.timers.seconds("haproxy.api.client"))}
         application = replace(GLANCE_WSGI, options={**GLANCE_WSGI.options, **pause})
         return (NodeFile(UWSGI, uwsgi.emit(site, node, application)),
                 units.unit_file(site, UNIT, "glance", "OpenStack Image API",
-                                uwsgi.command(UWSGI, site.distribution.layout), port=PORT, mount=mount))
+                                uwsgi.command(UWSGI, site.distribution.layout), port=PORT, mount=mount,
+                                before_start=before_start))
     # Synthetic checks detect a hung store. Active-passive has none, and relies on the blocked workers failing
     # Pacemaker's monitor.
     threads = () if settings.is_active_passive(site.cluster) else ("--files-in-threads",)
@@ -67,7 +68,8 @@ def server_files(site: Site, node: Node, mount: str = "") -> tuple[NodeFile, ...
     program = (SCRIPT, *threads) if patched else (site.release.program("glance-api"),)
     command = (*program, f"--config-file={CONFIG}")
     return (*((script("api", SCRIPT),) if patched else ()),
-            units.unit_file(site, UNIT, "glance", "OpenStack Image API", command, port=PORT, mount=mount))
+            units.unit_file(site, UNIT, "glance", "OpenStack Image API", command, port=PORT, mount=mount,
+                            before_start=before_start))
 
 
 def _store(site: Site) -> str:
@@ -81,6 +83,9 @@ def sections(site: Site, node: Node) -> dict[str, Section]:
     # web-download fetches any URL from the controller, and ignores image_size_cap.
     hosts = settings.spec_of(site.cluster).web_download_hosts
     import_methods = ("glance-direct", "copy-image", *(("web-download",) if hosts else ()))
+    quota_gib, copies = settings.quotas(site.cluster).image_gib, scratch.directory(site.cluster, "glance")
+    stores = {"local": IMAGES, "os_glance_staging_store": f"{copies}/staging",
+              "os_glance_tasks_store": f"{copies}/tasks"}
     return {
         "DEFAULT": {
             "use_stderr": True,     # into the journal
@@ -91,6 +96,8 @@ def sections(site: Site, node: Node) -> dict[str, Section]:
             "enabled_backends": "local:file",
             "enabled_import_methods": f"[{','.join(import_methods)}]",
             **({"image_size_cap": limit_gib << 30} if limit_gib else {}),
+            # Keystone's unified limits would add more than a dozen requests to each upload.
+            **({"user_storage_quota": f"{quota_gib}GB"} if quota_gib else {}),
             **messaging.get("DEFAULT", {}),
         },
         **SERVICE.database_sections(site),
@@ -98,7 +105,7 @@ def sections(site: Site, node: Node) -> dict[str, Section]:
         **({"import_filtering_opts": {"allowed_hosts": f"[{','.join(hosts)}]"}} if hosts else {}),
         "keystone_authtoken": SERVICE.authtoken(site),
         **{store: {"filesystem_store_datadir": directory, "filesystem_store_chunk_size": _CHUNK_BYTES}
-           for store, directory in _STORES.items()},
+           for store, directory in stores.items()},
         "oslo_concurrency": {"lock_path": "/run/lock/glance"},
         "oslo_middleware": {"enable_proxy_headers_parsing": True},
         "oslo_policy": {"policy_dirs": "/etc/glance/policy.d"},

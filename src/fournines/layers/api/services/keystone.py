@@ -11,6 +11,7 @@ from fournines.artifacts import ini
 from fournines.blueprint.contribution import SecretKind, SecretNeed
 from fournines.blueprint.files import NodeDirectory, NodeFile
 from fournines.blueprint.requests import Run
+from fournines.blueprint.steps import restart_of
 from fournines.cluster.fernet import FernetKeys
 from fournines.cluster.topology import Cluster, Node
 from fournines.distros import Patch
@@ -79,14 +80,16 @@ def _keys(site: Site, secret: str) -> tuple[str, ...]:
 
 def _config(site: Site) -> ini.Document:
     messaging = settings.messaging(site, SERVICE.broker_account)
+    quota = settings.record_quotas(site.cluster, "user_limit")
     return ini.oslo({
         "DEFAULT": {
             "use_stderr": True,     # into the journal
             **settings.public_endpoint(site, settings.IDENTITY_PORT),
             **messaging.get("DEFAULT", {}),
         },
+        **({"application_credential": quota} if quota else {}),
         "cache": settings.cache(site),
-        "credential": {"key_repository": CREDENTIAL_KEYS},
+        "credential": {"key_repository": CREDENTIAL_KEYS, **quota},
         **SERVICE.database_sections(site),
         "fernet_tokens": {
             "key_repository": FERNET_KEYS,
@@ -101,6 +104,7 @@ def _config(site: Site) -> ini.Document:
         "oslo_middleware": {"enable_proxy_headers_parsing": True},
         "oslo_policy": {"policy_dirs": "/etc/keystone/policy.d"},
         "token": {"provider": "fernet"},
+        **ldap.sections(site.cluster),
         **openid.sections(site),
         **{name: section for name, section in messaging.items() if name != "DEFAULT"},
     })
@@ -120,4 +124,5 @@ SERVICE = ApiService(
                       for directory in (FERNET_KEYS, CREDENTIAL_KEYS)),
     secrets=(SecretNeed(FERNET_SECRET, SecretKind.FERNET_KEYS),
              SecretNeed(CREDENTIAL_SECRET, SecretKind.FERNET_KEYS)),
-    can_return=True, adapt=_with_logins, records=lambda site: (*ldap.records(site), *openid.records(site)))
+    can_return=True, adapt=_with_logins,
+    records=lambda site: (*ldap.records(site, (restart_of("api", UNIT),)), *openid.records(site)))

@@ -25,6 +25,7 @@ OCTAVIA_WSGI = uwsgi.Application("octavia", "octavia-api", "", PORT)
 _UPGRADE = Run(("octavia-db-manage", "upgrade", "head"), user="octavia", timeout_s=900.0)
 _LOAD_BALANCERS = "/v2/lbaas/loadbalancers?limit=1"
 _AWAIT_SOCKET = "until [ -S /run/octavia/get.sock ]; do sleep 1; done"
+_COUNTED = ("load_balancer", "listener", "pool", "member", "health_monitor")
 _RECONNECT_S = 5   # the provider's back-off would reach 180 s
 
 
@@ -54,6 +55,7 @@ def _drop_in(unit: str, sections: dict[str, dict[str, systemd.Value]]) -> NodeFi
 def _config(site: Site, node: Node) -> ini.Document:
     cluster = site.cluster
     login = oslo.login(site, "octavia")
+    quotas = settings.record_quotas(cluster, *(f"default_{kind}_quota" for kind in _COUNTED))
     return ini.oslo({
         # Each worker would log all of its options as it starts.
         "DEFAULT": {"use_stderr": True, "default_log_levels": settings.quiet("octavia.api.app"),
@@ -74,6 +76,7 @@ def _config(site: Site, node: Node) -> ini.Document:
             "ovsdb_retry_max_interval": _RECONNECT_S,
             **oslo.ovn_tls(cluster, settings.client_identity("octavia"), "nb", "sb"),
         },
+        **({"quotas": quotas} if quotas else {}),
         "service_auth": {**login, "region_name": oslo.region(cluster), "valid_interfaces": "internal"},
     })
 

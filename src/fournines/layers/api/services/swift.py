@@ -10,9 +10,11 @@ from fournines.layers.api import settings, units
 from fournines.layers.api.services.service import ApiService, Endpoint
 from fournines.layers.layer import Site
 from fournines.layers.oslo import Section
+from fournines.layers.shipped_library import script
 
 UNIT, EXPIRER_UNIT = "swift-proxy.service", "swift-object-expirer.service"
 CONFIG, EXPIRER_CONFIG = "/etc/swift/proxy-server.conf", "/etc/swift/object-expirer.conf"
+FILTERS = "/usr/lib/fournines/swift"
 PORT = 8080
 IDENTITY_SECRET = oslo.identity_secret("swift")
 _CONTAINERS = "/v1/AUTH_{project}?format=json&limit=1"
@@ -24,11 +26,14 @@ _PIPELINE = ("catch_errors", "gatekeeper", "healthcheck", "proxy_logging", "cach
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     """The configuration and unit of both daemons."""
+    has_quota = settings.quotas(site.cluster).object_gib > 0
     return (
+        *((script("api", f"{FILTERS}/swift_default_quota.py", 0o644),) if has_quota else ()),
         NodeFile(CONFIG, ini.emit(_proxy(site, node)).encode(), 0o640, "root", "swift", secret=True),
         NodeFile(EXPIRER_CONFIG, ini.emit(_expirer(site)).encode()),
         units.unit_file(site, UNIT, "swift", "OpenStack Object Storage proxy",
-                        (site.release.program("swift-proxy-server"), CONFIG), port=PORT),
+                        (site.release.program("swift-proxy-server"), CONFIG), port=PORT,
+                        further={"Environment": f"PYTHONPATH={FILTERS}"} if has_quota else None),
         units.companion_file(site, EXPIRER_UNIT, "swift", "OpenStack Object Storage expirer",
                              (site.release.program("swift-object-expirer"), EXPIRER_CONFIG)),
     )
@@ -44,6 +49,8 @@ def _pipeline(site: Site, names: tuple[str, ...]) -> dict[str, Section]:
         "authtoken": {"paste.filter_factory": "keystonemiddleware.auth_token:filter_factory",
                       **SERVICE.authtoken(site),
                       "delay_auth_decision": True},   # public containers and temporary URLs have no token
+        "default_quota": {"paste.filter_factory": "swift_default_quota:filter_factory",
+                          "quota_bytes": settings.quotas(site.cluster).object_gib << 30},
         "keystoneauth": {"use": "egg:swift#keystoneauth", "operator_roles": "admin, member",
                          "project_reader_roles": "reader", "reseller_admin_role": "admin"},
         "s3api": {"use": "egg:swift#s3api", "location": oslo.region(site.cluster)},
@@ -62,8 +69,12 @@ def _pipeline(site: Site, names: tuple[str, ...]) -> dict[str, Section]:
 
 
 def _proxy(site: Site, node: Node) -> ini.Document:
-    position = _PIPELINE.index("keystoneauth")
-    s3 = ("s3api", "s3token") if settings.spec_of(site.cluster).s3 else ()
+    names = list(_PIPELINE)
+    if settings.spec_of(site.cluster).s3:
+        position = names.index("keystoneauth")
+        names[position:position] = ("s3api", "s3token")
+    if settings.quotas(site.cluster).object_gib:
+        names.insert(names.index("account_quotas"), "default_quota")
     return ini.paste({
         "DEFAULT": {
             "bind_ip": settings.listening(site, node),
@@ -73,7 +84,7 @@ def _proxy(site: Site, node: Node) -> ini.Document:
             "keepalive_timeout": 0,   # one request per connection, which draining relies on
             "log_name": "swift-proxy-server",
         },
-        **_pipeline(site, (*_PIPELINE[:position], *s3, *_PIPELINE[position:]))})
+        **_pipeline(site, tuple(names))})
 
 
 def _expirer(site: Site) -> ini.Document:

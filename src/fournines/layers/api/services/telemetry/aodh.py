@@ -66,7 +66,7 @@ def _config(site: Site) -> ini.Document:
         "DEFAULT": {"use_stderr": True, **messaging["DEFAULT"],
                     # oslo.db warns about the sort keys of every list of alarms.
                     "default_log_levels": settings.quiet("futurist") + ",oslo_db.sqlalchemy.utils=ERROR"},
-        "api": {"paste_config": PASTE},
+        "api": {"paste_config": PASTE, **settings.record_quotas(site.cluster, "project_alarm_quota")},
         "coordination": {"backend_url": settings.coordination_url(site, "aodh")},
         "database": {**SERVICE.database_sections(site)["database"], "connection_recycle_time": _RECYCLE_S},
         "keystone_authtoken": SERVICE.authtoken(site),

@@ -9,16 +9,16 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
-from fournines.artifacts import ini
+from fournines.artifacts import ini, systemd
 from fournines.blueprint.contribution import Invariant, RbdClient
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.predicate import Fact, OnAny, Test
 from fournines.cluster.topology import Cluster, Node
 from fournines.layers import backends, oslo
-from fournines.layers.api import settings, units, uwsgi
+from fournines.layers.api import scratch, settings, units, uwsgi
 from fournines.layers.api.services import cinder, work
 from fournines.layers.api.services.service import ApiService, Registry
-from fournines.layers.api.services.variants import cinder_backends
+from fournines.layers.api.services.variants import cinder_backends, cinder_user_id
 from fournines.layers.api.services.work import cinder as cinder_work
 from fournines.layers.api.units import WHILE_LOCKED
 from fournines.layers.layer import Site
@@ -28,7 +28,8 @@ SCHEDULER_UNIT, VOLUME_UNIT = "cinder-scheduler.service", cinder_work.VOLUME_UNI
 SINGLE_UNIT, BACKUP_UNIT = "cinder-volume-single.service", cinder_work.BACKUP_UNIT
 # A stopping daemon takes no new request, and has this long for those that it has.
 _GRACE_S = 300
-_STOP = {"TimeoutStopSec": _GRACE_S + 30}
+# glibc otherwise keeps freed buffers in up to eight arenas for each core, which add up to gigabytes.
+_FEW_ARENAS = "MALLOC_ARENA_MAX=2"
 _REGISTRY = Registry("api.cinder_services", "/v3/{project}/os-services", "services",
                      ("binary", "host", "state"), programs=("cinder-scheduler", "cinder-volume"))
 
@@ -43,22 +44,30 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
         units.unit_file(site, cinder.UNIT, "cinder", "OpenStack Block Storage API",
                         uwsgi.command(cinder.UWSGI, site.distribution.layout), port=cinder.PORT),
         *(units.companion_file(site, unit, "cinder", f"OpenStack Block Storage {title}",
-                               (site.release.program(unit.removesuffix(".service")), config), _STOP)
+                               (site.release.program(unit.removesuffix(".service")), config),
+                               _unit_settings(site.cluster, unit))
           for unit, title in titles.items() if unit in companions),
         *(_single_unit(site, config) if SINGLE_UNIT in companions else ()),
     )
 
 
 def _single_unit(site: Site, config: str) -> tuple[NodeFile, ...]:
-    """The environment overrides cinder.conf. Only the script gets SIGTERM, so that it keeps the lock until
-    cinder-volume has finished."""
+    """Only the script gets SIGTERM, so that it keeps the lock until cinder-volume has finished."""
     command = (*units.while_locked(site, "cinder", "cinder-volume"), site.release.program("cinder-volume"),
                config)
-    names = ",".join(_not_clustered(site.cluster))
     return (script("api", WHILE_LOCKED),
             units.companion_file(site, SINGLE_UNIT, "cinder", "OpenStack Block Storage, on one controller",
-                                 command, {**_STOP, "Environment":
-                                           f"OS_DEFAULT__ENABLED_BACKENDS={names} OS_DEFAULT__CLUSTER="}))
+                                 command, _unit_settings(site.cluster, SINGLE_UNIT)))
+
+
+def _unit_settings(cluster: Cluster, unit: str) -> dict[str, systemd.Value]:
+    variables = [] if unit == SCHEDULER_UNIT else [_FEW_ARENAS]
+    if unit == SINGLE_UNIT:   # the environment overrides cinder.conf
+        names = ",".join(_not_clustered(cluster))
+        variables.append(f"OS_DEFAULT__ENABLED_BACKENDS={names} OS_DEFAULT__CLUSTER=")
+    converts = unit in (VOLUME_UNIT, SINGLE_UNIT)
+    return {"TimeoutStopSec": _GRACE_S + 30, "Environment": variables,
+            "ExecStartPre": scratch.before_start(cluster, "cinder") if converts else ()}
 
 
 def _config(site: Site, node: Node) -> ini.Document:
@@ -73,6 +82,8 @@ def _config(site: Site, node: Node) -> ini.Document:
             "cluster": cluster.name,
             "graceful_shutdown_timeout": _GRACE_S,
             **cinder_backends.defaults(cluster),
+            **({"image_conversion_dir": f"{scratch.directory(cluster, 'cinder')}/conversion"}
+               if settings.spec_of(cluster).scratch else {}),
             "glance_catalog_info": "image:glance:internalURL",
         },
         **cinder_backends.sections(cluster),
@@ -124,6 +135,7 @@ def extra_packages(cluster: Cluster) -> tuple[str, ...]:
 
 
 def _invariants(site: Site) -> Iterator[Invariant]:
+    yield from cinder_user_id.invariants(site)
     for name in _not_clustered(site.cluster):
         listed = f"cinder-volume {cinder_backends.shared_host(site.cluster, name)}"
         yield Invariant(f"Cinder lists the back end {name} as up",
@@ -138,5 +150,5 @@ SERVICE = replace(
     rbd=RbdClient("cinder", (backends.VOLUMES_POOL,), (), "cinder", (backends.IMAGES_POOL,)),
     registries=(_REGISTRY,), adapt=_with_backends, invariants=lambda site: tuple(_invariants(site)),
     is_selected=lambda cluster: bool(settings.spec_of(cluster).volume_backends),
-    records=lambda site: cinder_backends.volume_types(site, cinder.UNIT),
+    records=lambda site: cinder_backends.volume_types(site, cinder.UNIT), probes=cinder_user_id.probes,
     resources=(work.VOLUME, work.SNAPSHOT, work.BACKUP), jobs=("volume", "backup"), work=cinder_work.WORK)
