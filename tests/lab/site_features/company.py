@@ -16,6 +16,8 @@ ISSUER = f"https://{ADDRESS}:4593/api/oidc"
 SUFFIX = "dc=example,dc=org"
 PASSWORD = "only-for-this-lab"
 """Of every account and client."""
+AWKWARD_PASSWORD = r"Wint3r$ale-$$-\$-100%"
+"""Of the directory's account cn=awkward."""
 PROVIDER = (sys.executable, str(Path(__file__).with_name("provider.py")))
 _MODULES = "/usr/lib/glewlwyd"
 _ENTRIES = f"""\
@@ -28,6 +30,11 @@ dn: cn=keystone,{SUFFIX}
 objectClass: organizationalRole
 objectClass: simpleSecurityObject
 userPassword: {PASSWORD}
+
+dn: cn=awkward,{SUFFIX}
+objectClass: organizationalRole
+objectClass: simpleSecurityObject
+userPassword: {AWKWARD_PASSWORD}
 
 dn: ou=people,{SUFFIX}
 objectClass: organizationalUnit
@@ -47,10 +54,10 @@ member: cn=tester,ou=people,{SUFFIX}
 """
 
 
-def write_certificates(folder: Path) -> None:
+def write_certificates(folder: Path, address: str = ADDRESS) -> None:
     """The company's CA, which the nodes do not trust, and its server's certificate."""
     ca = authority.create("company")
-    issued = authority.issue(ca, NAME, (NAME, ADDRESS))
+    issued = authority.issue(ca, NAME, (NAME, address))
     (folder / "company-ca.pem").write_text(pem.certificates(ca))
     (folder / "company.pem").write_text(pem.certificates(issued))
     (folder / "company.key").write_text(pem.key(issued))
