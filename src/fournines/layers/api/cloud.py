@@ -1,4 +1,4 @@
-"""What a cloud's APIs must hold beyond Keystone's records: registered daemons and the external network.
+"""What a cloud's APIs must hold beyond Keystone's records: registered daemons and the external networks.
 
 ``node/cloud_records.py`` reads and creates them on a controller.
 """
@@ -8,11 +8,12 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator, Mapping
 from functools import partial
+from ipaddress import IPv4Address
 from typing import Any
 
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.files import NodeFile
-from fournines.blueprint.predicate import Fact, OnAny, OnEvery, Predicate, Test
+from fournines.blueprint.predicate import All, Fact, OnAny, OnEvery, Predicate, Test
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.steps import Gate, On, Step, restart_of
@@ -28,7 +29,7 @@ from fournines.layers.shipped_library import script
 SCRIPT = "/usr/lib/fournines/cloud_records.py"
 SUBNETS = "api.external_subnets"
 EXTERNAL_NETWORK = "public"
-_SUBNET_FIELDS = ("cidr", "gateway_ip", "allocation_pools")
+_SUBNET_FIELDS = ("cidr", "gateway_ip", "allocation_pools", "enable_dhcp")
 _SEEN_S = 120.0
 
 
@@ -77,14 +78,15 @@ def parse_registry(key: str, reply: JsonValue) -> frozenset[str]:
                      for name in (program, program + at + backend))
 
 
-def _describe(cidr: str, gateway: str | None, pools: list[dict[str, str]]) -> str:
+def _describe(cidr: str, gateway: str | None, pools: list[dict[str, str]], dhcp: bool = False) -> str:
     ranges = " ".join(f"{pool['start']}-{pool['end']}" for pool in pools)
-    return f"{cidr} via {gateway or 'no gateway'} with {ranges}"
+    return f"{cidr} via {gateway or 'no gateway'} with {ranges}{' and DHCP' if dhcp else ''}"
 
 
 def parse_subnets(reply: JsonValue) -> tuple[str, ...]:
-    """One line for each subnet of an external network."""
-    return tuple(_describe(*row) for row in rows(reply))
+    """A line for each subnet of an external network. One with DHCP also counts as one without."""
+    return tuple(dict.fromkeys(line for row in rows(reply)
+                               for line in (_describe(*row[:3]), _describe(*row))))
 
 
 def probes(site: Site) -> Iterator[Probe]:
@@ -101,30 +103,46 @@ def probes(site: Site) -> Iterator[Probe]:
                     parse_subnets, costly=True)
 
 
-def _subnet(site: Site) -> dict[str, Any]:
+def _records(name: str, addresses: Any, pool: tuple[IPv4Address, IPv4Address], instances: bool,
+             attributes: Mapping[str, object]) -> dict[str, Any]:
+    """A network and its subnet for Neutron. ``addresses`` has ``cidr`` and ``gateway``."""
+    return {"network": {"name": name, "router:external": True, "shared": instances, **attributes},
+            "subnet": {"name": name, "ip_version": 4, "cidr": str(addresses.cidr), "enable_dhcp": instances,
+                       "gateway_ip": str(addresses.gateway) if addresses.gateway else None,
+                       "allocation_pools": [{"start": str(pool[0]), "end": str(pool[1])}]}}
+
+
+def _segment(physical_network: str, vlan: int = 0) -> dict[str, object]:
+    return {"provider:physical_network": physical_network,
+            "provider:network_type": "vlan" if vlan else "flat",
+            **({"provider:segmentation_id": vlan} if vlan else {})}
+
+
+def _external_networks(site: Site) -> Iterator[dict[str, Any]]:
     ovn: Any = site.cluster.layers["ovn"]   # another layer's spec
-    network, (first, last) = site.cluster.networks[ovn.external_network], ovn.floating_ips
-    return {"name": EXTERNAL_NETWORK, "ip_version": 4, "cidr": str(network.cidr), "enable_dhcp": False,
-            "gateway_ip": str(network.gateway) if network.gateway else None,
-            "allocation_pools": [{"start": str(first), "end": str(last)}]}
+    yield _records(EXTERNAL_NETWORK, site.cluster.networks[ovn.external_network], ovn.floating_ips,
+                   ovn.external_instances, {"is_default": True, **_segment(backends.PHYSICAL_NETWORK)})
+    for name, network in ovn.external_networks.items():
+        yield _records(name, network, network.floating_ips, network.instances,
+                       _segment(network.physical_network, network.vlan))
 
 
 def _has_external_network(site: Site) -> Predicate:
-    subnet = _subnet(site)
-    desired = _describe(*(subnet[field] for field in _SUBNET_FIELDS))
-    return OnAny(site.controllers, Fact(SUBNETS, test=Test.HAS, desired=desired))
+    subnets = (desired["subnet"] for desired in _external_networks(site))
+    return OnAny(site.controllers, All(tuple(
+        Fact(SUBNETS, test=Test.HAS, desired=_describe(*(subnet[field] for field in _SUBNET_FIELDS)))
+        for subnet in subnets)))
 
 
 def steps(site: Site) -> Iterator[Step]:
-    """The external network, for clusters with OVN."""
+    """The external networks, for clusters with OVN."""
     if "ovn" not in site.cluster.layers:
         return
-    network = {"name": EXTERNAL_NETWORK, "router:external": True, "is_default": True,
-               "provider:network_type": "flat", "provider:physical_network": backends.PHYSICAL_NETWORK}
-    requests = {node.name: (_request(site, node, "network", {
-        "url": f"{neutron.SERVICE.member_url(site, node)}/v2.0", "network": network,
-        "subnet": _subnet(site)}, 600.0),)
-        for node in site.cluster.controllers}
+    requests = {}
+    for node in site.cluster.controllers:
+        url = f"{neutron.SERVICE.member_url(site, node)}/v2.0"
+        requests[node.name] = tuple(_request(site, node, "network", {"url": url, **desired}, 600.0)
+                                    for desired in _external_networks(site))
     yield Step("api: create the external network", On.FIRST, requests,
                why="routers and floating IPs take their addresses from it",
                unless=_has_external_network(site),

@@ -16,7 +16,8 @@ def check(cluster: Cluster, spec: OvnSpec) -> None:
     """Raise ClusterFileError with every problem."""
     backends.require_nodes(cluster, "ovn", CONTROLLER, 3)
     backends.require_nodes(cluster, "ovn", GATEWAY, 2)
-    problems = [*_shared_networks(cluster, spec), *_floating_range(cluster, spec)]
+    problems = [*_shared_networks(cluster, spec), *_floating_range(cluster, spec),
+                *_external_networks(cluster, spec)]
     problems += [(f"{name} is both a network and a provider network", "rename one of them")
                  for name in spec.provider_networks if name in cluster.networks]
     chassis = [node.name for node in cluster.with_role(COMPUTE, GATEWAY)]
@@ -53,3 +54,25 @@ def _floating_range(cluster: Cluster, spec: OvnSpec) -> Iterator[tuple[str, str]
     for address, owner in (taken | {network.gateway: "the network's gateway"}).items():
         if address is not None and first <= address <= last:
             yield (f"floating_range includes {address}, the address of {owner}", "write a range without it")
+
+
+def _external_networks(cluster: Cluster, spec: OvnSpec) -> Iterator[tuple[str, str]]:
+    roles = {backends.PHYSICAL_NETWORK: spec.external_roles,
+             **{name: provider.roles for name, provider in spec.provider_networks.items()}}
+    segments = {(backends.PHYSICAL_NETWORK, 0): "public"}
+    for name, network in spec.external_networks.items():
+        physical, subject = network.physical_network, f"{name} in external_networks"
+        if physical not in roles:
+            yield f"{subject} is on {physical}, which is no provider network", proposal(physical, list(roles))
+            continue
+        if (other := segments.setdefault((physical, network.vlan), name)) != name:
+            yield (f"{subject} is on the same segment as {other}",
+                   "give it a vlan or a physical_network of its own")
+        needed = (GATEWAY, COMPUTE) if network.instances or spec.distributed_floating_ips else (GATEWAY,)
+        for role in needed:
+            if role not in roles[physical]:
+                yield (f"{subject} needs {physical} on the nodes with the role {role}",
+                       f"add {role} to the roles of that provider network")
+        for own in cluster.networks.values():
+            if any(map(network.cidr.overlaps, own.subnets)):
+                yield f"{subject} overlaps the network {own.name}", "write another cidr"

@@ -5,12 +5,13 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from ipaddress import IPv4Address
+from ipaddress import IPv4Address, IPv4Network
 from typing import Annotated, Literal
 
-from fournines.cluster.changes.impact import NEEDED, Case, disruptive, impossible
-from fournines.cluster.notation import FQDN_PATTERN, INTERFACE_PATTERN, Wrong, shown
+from fournines.cluster.changes.impact import NEEDED, REMOVED, SHRINKS, Case, disruptive, impossible
+from fournines.cluster.notation import FQDN_PATTERN, INTERFACE_PATTERN, LABEL_PATTERN, Wrong, shown
 from fournines.cluster.topology import COMPUTE, GATEWAY
+from fournines.layers.backends import PHYSICAL_NETWORK
 
 Datapath = Literal["kernel", "userspace"]
 _PROVIDER_NAME = r"[a-z][a-z0-9-]{0,11}"   # its bridge, br-NAME, is an interface
@@ -26,6 +27,21 @@ _DISTRIBUTED = disruptive("connections through floating IPs stall while their ad
 _PROVIDERS = disruptive("instances on that physical network lose their connection", case=Case(
     "changing or removing one",
     lambda edit: any(edit.after.get(name) != each for name, each in edit.before.items())))
+_LEFT = disruptive("the network stays in Neutron", "run openstack network delete", SHRINKS)
+_ROUTER = disruptive("floating IPs use the new router")
+_SHARED = disruptive("the network stays shared, and instances on it lose their connection if their computes "
+                     "do", "run openstack network set --no-share", REMOVED)
+
+
+def _addresses(floating_range: str) -> tuple[IPv4Address, IPv4Address]:
+    try:
+        first, last = (IPv4Address(part.strip()) for part in floating_range.split("-"))
+    except ValueError:
+        raise Wrong(f'has floating_range "{floating_range}"',
+                    "write two addresses, such as 203.0.113.100-203.0.113.200") from None
+    if first > last:
+        raise Wrong(f"has floating_range {floating_range}", "write the lower address first")
+    return first, last
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,6 +73,40 @@ class ProviderNetwork:
 
 
 @dataclass(frozen=True, slots=True)
+class ExternalNetwork:
+    """A further external network in Neutron, with one subnet.
+
+    cidr: the prefix of its subnet. gateway: its router. floating_range: the first and last address that
+    Neutron may use, as FIRST-LAST. physical_network: one of provider_networks, or external for the interface
+    of the first external network. vlan: its VLAN ID there. With 0, it is untagged. instances: every project
+    may also put instances directly on it, which get their addresses by DHCP.
+    """
+
+    cidr: Annotated[IPv4Network, _EXTERNAL]
+    gateway: Annotated[IPv4Address, _ROUTER]
+    floating_range: Annotated[str, _RANGE]
+    physical_network: Annotated[str, _EXTERNAL] = PHYSICAL_NETWORK
+    vlan: Annotated[int, _EXTERNAL] = 0
+    instances: Annotated[bool, _SHARED] = False
+
+    def __post_init__(self) -> None:
+        first, last = self.floating_ips
+        for address in (first, last, self.gateway):
+            if not self.cidr.network_address < address < self.cidr.broadcast_address:
+                raise Wrong(f"has {address}, which is no host of {self.cidr}",
+                            "write gateway and floating_range within cidr")
+        if first <= self.gateway <= last:
+            raise Wrong(f"has its gateway {self.gateway} in floating_range", "write a range without it")
+        if not 0 <= self.vlan <= 4094:
+            raise Wrong(f"has vlan {self.vlan}", "write 1 to 4094")
+
+    @property
+    def floating_ips(self) -> tuple[IPv4Address, IPv4Address]:
+        """The first and the last address of ``floating_range``."""
+        return _addresses(self.floating_range)
+
+
+@dataclass(frozen=True, slots=True)
 class OvnSpec:
     """Tenant networks, routers and floating IPs with OVN.
 
@@ -68,6 +118,8 @@ class OvnSpec:
     networks. provider_networks: further physical networks, by their names in Neutron.
     dns_domain: the domain in which instances find each other by name. distributed_floating_ips: each compute
     serves the floating IPs of its own instances, and so needs an interface in the external network.
+    external_networks: further external networks, by their names in Neutron. external_instances: every project
+    may put instances directly on the first one, public. Computes then need an interface in it.
     """
 
     CHANGES = NEEDED
@@ -81,15 +133,15 @@ class OvnSpec:
     node_datapaths: Annotated[Mapping[str, Datapath], _TRAFFIC] = field(default_factory=dict)
     dns_domain: Annotated[str, _DNS] = ""
     distributed_floating_ips: Annotated[bool, _DISTRIBUTED] = False
+    external_networks: Annotated[Mapping[str, ExternalNetwork], _LEFT] = field(default_factory=dict)
+    external_instances: Annotated[bool, _SHARED] = False
 
     def __post_init__(self) -> None:
-        try:
-            first, last = self.floating_ips
-        except ValueError:
-            raise Wrong(f'has floating_range "{self.floating_range}"',
-                        "write two addresses, such as 203.0.113.100-203.0.113.200") from None
-        if first > last:
-            raise Wrong(f"has floating_range {self.floating_range}", "write the lower address first")
+        _addresses(self.floating_range)
+        for name in self.external_networks:
+            if name == "public" or not re.fullmatch(LABEL_PATTERN, name):
+                raise Wrong(f"has an external network {shown(name)}",
+                            "write lower-case letters, digits and hyphens; public is the first one's name")
         if not 1400 <= self.mtu <= 9216:
             raise Wrong(f"has mtu {self.mtu}", "write a number from 1400 to 9216")
         if self.dns_domain and not re.fullmatch(FQDN_PATTERN, self.dns_domain):
@@ -102,8 +154,7 @@ class OvnSpec:
     @property
     def floating_ips(self) -> tuple[IPv4Address, IPv4Address]:
         """The first and the last address of ``floating_range``."""
-        first, last = (IPv4Address(part.strip()) for part in self.floating_range.split("-"))
-        return first, last
+        return _addresses(self.floating_range)
 
     def datapath_of(self, node: str) -> Datapath:
         """The datapath of a compute or gateway."""
@@ -112,7 +163,10 @@ class OvnSpec:
     @property
     def external_roles(self) -> tuple[str, ...]:
         """The roles that are connected to the external network."""
-        return (GATEWAY, COMPUTE) if self.distributed_floating_ips else (GATEWAY,)
+        has_instances = self.external_instances or any(
+            network.instances and network.physical_network == PHYSICAL_NETWORK
+            for network in self.external_networks.values())
+        return (GATEWAY, COMPUTE) if self.distributed_floating_ips or has_instances else (GATEWAY,)
 
     def bridged_on(self, node: str) -> tuple[str, ...]:
         """The networks whose interfaces become ports of Open vSwitch on a gateway."""

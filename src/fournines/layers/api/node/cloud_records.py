@@ -2,7 +2,7 @@
 """Reads and creates records of a cloud through its APIs, with the role admin.
 
     cloud_records.py list      print chosen fields of some collections, as JSON
-    cloud_records.py network   create or update the external network and its subnet
+    cloud_records.py network   create or update an external network and its subnet
 
 The arguments are JSON on standard input, because they include the password. Both commands may be repeated.
 """
@@ -40,17 +40,22 @@ def listed(lists: Json, token: str, project: str) -> Json:
 def ensure_network(url: str, network: Json, subnet: Json, token: str) -> None:
     """Create what is missing and update the subnet's range. Existing subnets are never deleted."""
     headers = {"X-Auth-Token": token}
-    physical = network["provider:physical_network"]
-    # A physical network carries one flat network, so this finds it even if it was renamed.
-    query = f"provider:physical_network={physical}&provider:network_type=flat"
+    # A segment carries one network, so this finds it even if it was renamed.
+    query = "&".join(f"{key}={value}" for key, value in network.items() if key.startswith("provider:"))
     found = next(collection(f"{url}/networks?{query}", "networks", headers), None)
     found = found or ask("POST", f"{url}/networks", {"network": network}, headers, WRITE_S)[0]["network"]
+    if not found["router:external"]:
+        raise Refusal(409, f"the network {found['name']} has that segment, and is not external")
+    if network.get("shared") and not found["shared"]:
+        ask("PUT", f"{url}/networks/{found['id']}", {"network": {"shared": True}}, headers, WRITE_S)
     subnets = collection(f"{url}/subnets?network_id={found['id']}", "subnets", headers)
     existing = next((each for each in subnets if each["cidr"] == subnet["cidr"]), None)
     if existing is None:
         ask("POST", f"{url}/subnets", {"subnet": {**subnet, "network_id": found["id"]}}, headers, WRITE_S)
         return
     changes = {key: subnet[key] for key in ("allocation_pools", "gateway_ip") if existing[key] != subnet[key]}
+    if subnet["enable_dhcp"] and not existing["enable_dhcp"]:
+        changes["enable_dhcp"] = True
     if changes:
         ask("PUT", f"{url}/subnets/{existing['id']}", {"subnet": changes}, headers, WRITE_S)
 

@@ -91,15 +91,17 @@ def _ml2(site: Site) -> ini.Document:
     dns = ",dns_domain_keywords" if _dns_domain(cluster) else ""   # it includes the other DNS extensions
     vlans = [entry for name, provider in providers.items()
              for entry in [f"{name}:{first}:{last}" for first, last in provider.vlan_ranges] or [name]]
+    if backends.PHYSICAL_NETWORK in (network.physical_network for network in ovn.external_networks.values()):
+        vlans.append(backends.PHYSICAL_NETWORK)
     return ini.oslo({
         "ml2": {
-            "type_drivers": "flat,geneve,vlan" if providers else "flat,geneve",
+            "type_drivers": "flat,geneve,vlan" if vlans else "flat,geneve",
             "tenant_network_types": "geneve",
             "mechanism_drivers": "ovn",
             "extension_drivers": f"port_security,qos{dns}",
         },
         "ml2_type_flat": {"flat_networks": ",".join((backends.PHYSICAL_NETWORK, *providers))},
-        **({"ml2_type_vlan": {"network_vlan_ranges": ",".join(vlans)}} if providers else {}),
+        **({"ml2_type_vlan": {"network_vlan_ranges": ",".join(vlans)}} if vlans else {}),
         # One VNI per network. Neutron writes a row for each at its first start, so the range is modest.
         "ml2_type_geneve": {"vni_ranges": "1:8192", "max_header_size": _GENEVE_HEADER_BYTES},
         "ovn": {
