@@ -193,6 +193,8 @@ class GroupSection(Section):
         description="Their interface for a network or provider network.")
     ceph_devices: tuple[str, ...] | None = Field(
         default=None, description="Their devices for OSDs, unless node_devices of layer ceph names the node.")
+    ceph_db_devices: tuple[str, ...] | None = Field(
+        default=None, description="Their DB devices, unless node_db_devices of layer ceph names the node.")
     swift_devices: tuple[str, ...] | None = Field(
         default=None, description="Their devices for Swift, unless its node_devices names the node.")
     config: Config = Field(

@@ -38,7 +38,7 @@ def replace_disk(node: str, osd: int | None = None, device: str = "") -> Operati
             if not device:
                 context.remember("device", _new_device(node, found))
         if device and device != context.remembered.get("device"):
-            named = replace(ceph, spec=replace(ceph.spec, node_devices={node: (device,)}))
+            named = replace(ceph, spec=CephSpec(devices=(device,)))
             context.remembered["device"] = _new_device(
                 node, await _read(context, node, health.disks_probe(named), health.Disks))
         old, new = context.remember("osd", ""), context.remember("device", "")

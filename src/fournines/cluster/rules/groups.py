@@ -16,7 +16,7 @@ from fournines.cluster.schema import GroupSection, NodeSection
 from fournines.cluster.topology import Cluster, ServiceOption
 from fournines.cluster.wording import proposal, thing
 
-_LAYER_OF_DISKS = {"ceph_devices": "ceph", "swift_devices": "swift"}
+_LAYER_OF_DISKS = {"ceph_devices": "ceph", "ceph_db_devices": "ceph", "swift_devices": "swift"}
 
 
 def _mapping(value: Data) -> dict[str, Data]:
@@ -48,7 +48,8 @@ def with_group_settings(data: Data) -> Data:
                 if key in group:
                     settings = _mapping(_mapping(file.get("layers")).get(layer))
                     name = str(node.get("name")).partition(".")[0]
-                    _mapping(settings.setdefault("node_devices", {})).setdefault(name, group[key])
+                    by_node = f"node_{key.removeprefix(f'{layer}_')}"
+                    _mapping(settings.setdefault(by_node, {})).setdefault(name, group[key])
     return file
 
 

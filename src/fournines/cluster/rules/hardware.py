@@ -74,6 +74,8 @@ def _partitions_of_listed_disks(cluster: Cluster) -> Iterator[Problem]:
             if layer in cluster.layers:
                 settings: Any = cluster.layers[layer]
                 layer_of |= dict.fromkeys(settings.node_devices.get(node.name, settings.devices), layer)
+                if layer == "ceph":
+                    layer_of |= dict.fromkeys(settings.db_devices_of(node.name), layer)
         for disk, device in permutations(layer_of, 2):
             if _is_partition(device, disk):
                 yield Problem(("layers", layer_of[device]), f"{device} is a partition of {disk}, and both "

@@ -160,7 +160,7 @@ def _unused_networks(cluster: Cluster) -> Iterator[Problem]:
     for name in (name for name in cluster.networks if name not in used):
         if "replication" in cluster.networks:
             yield Problem(("networks", name), f"no layer or VIP uses network {name}, so it carries nothing",
-                          "remove it; services and Ceph's clients use management")
+                          "remove it, or name it as public_network of layer ceph")
         else:
             yield Problem(("networks", name), f"no layer or VIP uses network {name}, and replication runs "
                           "over management", "name it replication if it is meant for that")

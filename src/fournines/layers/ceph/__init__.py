@@ -56,7 +56,8 @@ def exchange(cluster: Cluster, timers: Timers) -> Exchange:
     spec = _spec(cluster)
     if problems := list(topology.problems(cluster, spec)):
         raise ClusterFileError(problems)
-    disks = {node.name: tuple(Disk(path, _LAB_DISK_MIB) for path in spec.devices_of(node.name))
+    disks = {node.name: tuple(Disk(path, _LAB_DISK_MIB)
+                              for path in (*spec.devices_of(node.name), *spec.db_devices_of(node.name)))
              for node in cluster.with_role(STORAGE)}
     return Exchange(rbd_clients=spec.clients,
                     hardware=tuple(Hardware(node, ("sd_mod",), own) for node, own in disks.items() if own))
@@ -139,10 +140,11 @@ def _availability(cluster: Cluster, below: Below) -> list[ModelService]:
     if _spec(cluster).external:
         return []
     ceph = topology.topology(cluster, _spec(cluster), "")
-    monitors = ModelService("the Ceph monitors", Way.MAJORITY, ceph.monitors, ceph.monitors, ("management",),
+    public = (ceph.spec.public_network,)
+    monitors = ModelService("the Ceph monitors", Way.MAJORITY, ceph.monitors, ceph.monitors, public,
                             copies=ceph.monitors)
-    return [monitors, ModelService("ceph", Way.REPLICAS, ceph.storage, (), ("management",), (monitors.name,),
-                                   access=("management", *replication(cluster)),
+    return [monitors, ModelService("ceph", Way.REPLICAS, ceph.storage, (), public, (monitors.name,),
+                                   access=(*public, *replication(cluster)),
                                    domains={name: ceph.racks.get(name, name) for name in ceph.storage})]
 
 

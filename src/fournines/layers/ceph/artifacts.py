@@ -50,9 +50,9 @@ _LAB: Options = {
 }
 
 
-def monitor_addresses(node: Node) -> str:
+def monitor_addresses(node: Node, network: str = "management") -> str:
     """A monitor's address vector."""
-    return f"[v2:{node.management}:3300,v1:{node.management}:6789]"
+    return f"[v2:{node.addresses[network]}:3300,v1:{node.addresses[network]}:6789]"
 
 
 def _subnets(cluster: Cluster, network: str) -> str:
@@ -62,16 +62,18 @@ def _subnets(cluster: Cluster, network: str) -> str:
 def config(cluster: Cluster, ceph: Topology, node: Node) -> str:
     """ceph.conf. Addresses are explicit, because a daemon that chose by network could pick a VIP."""
     timers: dict[str, Scalar] = asdict(detection(cluster.recovery.recover_within_s))
+    network = ceph.spec.public_network
     shared: dict[str, Scalar] = {
         "fsid": ceph.fsid,
-        "mon_host": " ".join(monitor_addresses(cluster.node(name)) for name in ceph.monitors),
+        "mon_host": " ".join(monitor_addresses(cluster.node(name), network) for name in ceph.monitors),
         **dict.fromkeys(("auth_cluster_required", "auth_service_required", "auth_client_required"), "cephx"),
         **{name: value for name, value in timers.items() if name.startswith("mon_client_")}}
     sections: dict[str, Options] = {"global": shared}
-    public = {"public_addr": str(node.management)}
+    address = node.addresses.get(network)   # a mere client may have none
+    public = {"public_addr": str(address)}
     if node.name in ceph.servers:
         is_small = ceph.spec.file_bytes_of(node.name) if node.name in ceph.osds else ceph.has_files
-        shared |= {"public_network": _subnets(cluster, "management"), **timers,
+        shared |= {"public_network": _subnets(cluster, network), **timers,
                    "osd_pool_default_size": REPLICAS, "osd_pool_default_min_size": MIN_SIZE,
                    **(_SHARED_DISK if ceph.has_files else {}), **(_LAB if is_small else {})}
     if node.name in ceph.monitors:
@@ -85,7 +87,7 @@ def config(cluster: Cluster, ceph: Topology, node: Node) -> str:
             "osd_crush_chooseleaf_type": 3 if ceph.racks else 1}
         sections["mgr"] = public
     if node.name in ceph.osds:
-        replication: Options = {"cluster_addr": str(node.replication)}
+        replication: Options = {"cluster_addr": str(node.addresses.get("replication", address))}
         if "replication" in node.addresses:
             replication = {**replication, "cluster_network": _subnets(cluster, "replication")}
         sections["osd"] = {**public, **replication,
@@ -133,7 +135,8 @@ def files(site: Site, ceph: Topology, node: Node) -> tuple[NodeFile, ...]:
     text = config(site.cluster, ceph, node)
     made = [NodeFile(CONFIG, text.encode())]
     if node.name in ceph.servers:
-        made += [script("ceph", SETUP), script("ceph", QUERY), *library("disk_content", "osd_volumes")]
+        made += [script("ceph", SETUP), script("ceph", QUERY),
+                 *library("db_volumes", "disk_content", "osd_volumes")]
     if node.name in ceph.monitors:
         made += [_drop_in("mon", text), _drop_in("mgr", text), NodeFile(BCRYPT, _EMPTY_BCRYPT),
                  keyring(BOOTSTRAP_KEYRING, users.MONITOR, users.ADMIN, with_caps=True),

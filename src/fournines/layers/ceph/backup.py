@@ -88,10 +88,10 @@ def before_rebuild(ceph: Topology, holders: Sequence[str]) -> Work:
 def rebuild_commands(site: Site, ceph: Topology, holders: Sequence[str]) -> list[tuple[str, tuple[str, ...]]]:
     """Nodes and their commands, in order. Each reads the store from the one before."""
     first = ceph.monitors[0]
+    addresses = artifacts.monitor_addresses(site.cluster.node(first), ceph.spec.public_network)
     run = (*ONE_LOAD, *NODE_PYTHON, REBUILD)
     return [*((node, (*run, "collect", ceph.fsid, *_paths(ceph, node))) for node in holders),
-            (first, (*run, "monitor", ceph.fsid, first, artifacts.monitor_addresses(site.cluster.node(first)),
-                     artifacts.BOOTSTRAP_KEYRING))]
+            (first, (*run, "monitor", ceph.fsid, first, addresses, artifacts.BOOTSTRAP_KEYRING))]
 
 
 def after_restore(site: Site) -> Work:

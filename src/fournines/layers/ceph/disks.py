@@ -91,7 +91,8 @@ def replace(ceph: Topology, node: str, osd: str, device: str) -> Work:
                  needs=(stop.name,))
     create = Step(f"ceph: create an OSD on {device}", On.EACH,
                   {node: (RunInUnit(procedures.CREATE_UNIT,
-                                    (*NODE_PYTHON, SETUP, "replace-osd", number, uuid, ceph.fsid, device),
+                                    (*NODE_PYTHON, SETUP, "replace-osd", number, uuid, ceph.fsid, device,
+                                     *health.db_arguments(ceph, node)),
                                     timeout_s=procedures.FORMAT_S),)},
                   f"it takes the place of osd.{number}", unless=replaced, needs=(purge.name,))
     return Work(

@@ -173,7 +173,17 @@ def osd_arguments(ceph: Topology, node: str) -> tuple[str, ...]:
     """The arguments of ceph_setup.py that describe a node's OSDs."""
     if size := ceph.spec.file_bytes_of(node):
         return (ceph.fsid, "--file-size", str(size), OSD_FILE)
-    return (ceph.fsid, *ceph.spec.devices_of(node))
+    return (ceph.fsid, *ceph.spec.devices_of(node), *db_arguments(ceph, node))
+
+
+def db_arguments(ceph: Topology, node: str) -> tuple[str, ...]:
+    """Those that say where a new OSD's DB goes."""
+    devices = ceph.spec.db_devices_of(node)
+    if not devices:
+        return ()
+    slots = -(-ceph.osds[node] // len(devices))
+    return (*(f"--db={device}" for device in devices), f"--db-slots={slots}",
+            f"--db-bytes={ceph.spec.db_bytes}")
 
 
 def parse_osds(reply: JsonValue) -> LocalOsds:

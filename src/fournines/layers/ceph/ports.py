@@ -22,9 +22,10 @@ def ports(cluster: Cluster, requests: Exchange) -> Iterator[Port]:
     monitors, storage = tuple(map(cluster.node, topology.monitors(cluster))), cluster.with_role(STORAGE)
     clients = (Source.NODES, Source.BACKEND_CLIENTS)
     for number, protocol in _MONITOR_PORTS.items():
-        yield Port(number, f"Ceph monitor, protocol {protocol}", monitors, "management", clients, "cephx")
+        yield Port(number, f"Ceph monitor, protocol {protocol}", monitors, spec.public_network, clients,
+                   "cephx")
     servers = (*monitors, *(node for node in storage if node not in monitors))
-    yield Port(_FIRST, "Ceph OSDs and manager", servers, "management", clients, "cephx", last=_LAST)
+    yield Port(_FIRST, "Ceph OSDs and manager", servers, spec.public_network, clients, "cephx", last=_LAST)
     if "replication" in cluster.networks:
         yield Port(_FIRST, "Ceph OSD replication", storage, "replication", (Source.STORAGE,), "cephx",
                    last=_LAST)

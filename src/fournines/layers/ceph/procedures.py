@@ -77,11 +77,12 @@ def monitor_steps(cluster: Cluster, ceph: Topology) -> tuple[Step, ...]:
                 *_start("mon", node))
 
     first, in_quorum = ceph.monitors[0], Gate(health.IN_QUORUM, START_S)
+    addresses = artifacts.monitor_addresses(cluster.node(first), ceph.spec.public_network)
     disks_blank = All((Fact(health.DISKS, "usable", reason="problem"), Fact(health.DISKS, "blank")))
     recovery = "restore the monitors as docs/layers/ceph.md describes under Lost monitors"
     return (
         Step(BOOTSTRAP, On.FIRST,
-             {first: create(first, "--new", artifacts.monitor_addresses(cluster.node(first)))},
+             {first: create(first, "--new", addresses)},
              "no node has a monitor store or an OSD, so this is a new cluster",
              unless=OnAny(ceph.monitors, HAS_STORE),
              only_if=All((OnEvery(ceph.servers, Not(HAS_STORE)), OnEvery(ceph.storage, disks_blank))),

@@ -44,6 +44,13 @@ _RENAMED = impossible("images, volumes and instances refer to the former ones",
 _CLIENTS = disruptive("a removed user keeps its access", "run ceph auth rm", SHRINKS)
 _CLASSES = disruptive("an existing pool's data move, and volumes are slower meanwhile. A pool that is no "
                       "longer named keeps its rule")
+_DB = disruptive("existing OSDs keep their DB where and as it is",
+                 "to change one, run fournines ceph replace-disk --osd",
+                 Case("for a node that has OSDs", lambda edit: any(
+                     edit.former.db_devices_of(node.name) != edit.section.db_devices_of(node.name)
+                     for node in edit.old.with_role(STORAGE) if node in edit.new.nodes)))
+_DB_SIZE = disruptive("existing OSDs keep the size of their DB")
+_NETWORK = impossible("the monitors and running instances have the former addresses")
 _LATE = disruptive("Glance and Cinder change to RBD, and cannot read what they have stored so far",
                    "save the images first, and upload them again", ADDED)
 
@@ -86,6 +93,10 @@ class CephSpec:
     clients: RBD users besides those of the OpenStack services, such as one for backups.
     node_file_size: for labs. The storage nodes that have a file instead of the devices, with its size.
     device_classes: the class of the OSDs that a pool may use, such as ssd or hdd, by the pool's name.
+    db_devices: blank, faster devices for the DB and WAL of the OSDs on devices, which share them evenly.
+    node_db_devices: those of storage nodes that differ, by node name. A node in node_devices has only these.
+    db_size: the size of each DB, such as 120GiB, to leave room for later OSDs.
+    public_network: the network in which clients reach the monitors and OSDs.
     """
 
     CHANGES = (NEEDED, _LATE)
@@ -97,6 +108,10 @@ class CephSpec:
     clients: Annotated[tuple[RbdClient, ...], _CLIENTS] = ()
     node_file_size: Annotated[Mapping[str, str], _MEDIUM] = field(default_factory=dict)
     device_classes: Annotated[Mapping[str, str], _CLASSES] = field(default_factory=dict)
+    db_devices: Annotated[tuple[str, ...], _DB] = ()
+    node_db_devices: Annotated[Mapping[str, tuple[str, ...]], _DB] = field(default_factory=dict)
+    db_size: Annotated[str, _DB_SIZE] = ""
+    public_network: Annotated[str, _NETWORK] = "management"
 
     def __post_init__(self) -> None:
         given = [name for name in ("devices", "file_size", "node_devices", "node_file_size", "external")
@@ -121,6 +136,32 @@ class CephSpec:
         for name in self.device_classes.values():
             if not _NAME.fullmatch(name):
                 raise Wrong(f"has the device class {shown(name)}", "write ssd, hdd or nvme")
+        if not self.public_network or (self.external and self.public_network != "management"):
+            raise Wrong(f"has public_network {shown(self.public_network)}",
+                        "name a network, or remove it; an external cluster's ceph.conf has its addresses")
+        self._check_db_devices()
+
+    def _check_db_devices(self) -> None:
+        layouts = {"db_devices": (self.devices, self.db_devices)}
+        for node, fast in self.node_db_devices.items():
+            layouts[f"DB devices for {node}"] = (self.devices_of(node), fast)
+        for key, (devices, fast) in layouts.items():
+            check_devices((*devices, *fast))
+            if len(fast) > len(devices):
+                raise Wrong(f"has more {key} than devices for their OSDs",
+                            "write db_devices beside devices, and node_db_devices beside node_devices")
+        if self.db_size and not (_bytes(self.db_size) and (self.db_devices or self.node_db_devices)):
+            raise Wrong(f"has db_size {shown(self.db_size)}", "write it in GiB or TiB, beside db_devices")
+
+    @property
+    def db_bytes(self) -> int:
+        """``db_size`` in bytes, or 0."""
+        return _bytes(self.db_size)
+
+    def db_devices_of(self, node: str) -> tuple[str, ...]:
+        """The DB devices of a storage node."""
+        differs = node in self.node_devices or node in self.node_file_size
+        return self.node_db_devices.get(node, () if differs else self.db_devices)
 
     @property
     def file_bytes(self) -> int:

@@ -8,7 +8,7 @@ import uuid
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 
-from fournines.cluster.topology import STORAGE, Cluster, Node
+from fournines.cluster.topology import COMPUTE, STORAGE, Cluster, Node
 from fournines.cluster.wording import proposal
 from fournines.findings import Finding, Severity
 from fournines.layers.ceph.spec import CephSpec
@@ -111,13 +111,21 @@ def problems(cluster: Cluster, spec: CephSpec) -> Iterator[Finding]:
             yield error(f"node {storage[0]} has the role storage, but Ceph is external",
                         "remove the role storage from all nodes", "external")
         return
+    for node in cluster.with_role(STORAGE, COMPUTE):
+        if spec.public_network not in node.addresses:
+            yield error(f"node {node.name} has no address in network {spec.public_network}",
+                        "give every controller, compute and storage node one", "public_network")
+        elif spec.public_network == cluster.specs.ovn.external_network:
+            yield error(f"tenants' floating IPs are in network {spec.public_network}",
+                        "give Ceph a network that tenants cannot reach", "public_network")
+            break
     if len(storage) < REPLICAS:
         yield error(f"{REPLICAS} replicas need {REPLICAS} nodes with the role storage, and the file has "
                     f"{len(storage)}", "add storage to the roles of three or more nodes")
     if len(cluster.controllers) < REPLICAS:
         yield error(f"a monitor quorum that survives a failure needs 3 controllers, and the file has "
                     f"{len(cluster.controllers)}", "write three controllers, or use an external cluster")
-    for key in ("node_devices", "node_file_size"):
+    for key in ("node_devices", "node_file_size", "node_db_devices"):
         for name in getattr(spec, key):
             if name not in storage:
                 yield error(f"{key} names {name}, which is not a storage node", proposal(name, storage), key)

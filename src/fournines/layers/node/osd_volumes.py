@@ -37,6 +37,8 @@ class Volume(NamedTuple):
     cluster: str
     path: str
     device: str
+    db: str = ""
+    """The logical volume with its DB, if that is on another device."""
 
 
 def volumes() -> list[Volume]:
@@ -47,7 +49,8 @@ def volumes() -> list[Volume]:
         tags = dict(tag.split("=", 1) for tag in row["lv_tags"].split(",") if "=" in tag)
         if tags.get("ceph.type") == "block" and "ceph.osd_fsid" in tags and row["pv_name"].startswith("/"):
             found.append(Volume(Osd(tags["ceph.osd_id"], tags["ceph.osd_fsid"]), tags["ceph.cluster_fsid"],
-                                row["lv_path"], os.path.realpath(row["pv_name"])))
+                                row["lv_path"], os.path.realpath(row["pv_name"]),
+                                tags.get("ceph.db_device", "")))
     return list(dict.fromkeys(found))
 
 

@@ -125,7 +125,7 @@ def problems(cluster: Cluster) -> Iterator[Finding]:
         if name not in names(swift.storage) and getattr(ceph, "external", True):
             yield error(f"storage node {name} has no device",
                         f"write {name}: [/dev/DEVICE] under node_devices, or remove its role storage")
-        osds = ceph.devices_of(name) if ceph else ()
+        osds = (*ceph.devices_of(name), *ceph.db_devices_of(name)) if ceph else ()
         for path in swift.spec.devices_of(name):
             if path in osds:
                 yield error(f"{path} of {name} is a device of both ceph and swift", "give it to one of them")

@@ -50,7 +50,7 @@ def blocks(path: Path, fsid: str = "") -> Iterator[Path]:
         return
     for volume in volumes():
         if volume.cluster == fsid or volume.device == str(path.resolve()):
-            tool("lvchange", "--activate", "y", volume.path)
+            tool("lvchange", "--activate", "y", *filter(None, (volume.path, volume.db)))
             yield Path(volume.path)
 
 
@@ -69,6 +69,9 @@ def data_directory(block: Path, fsid: str) -> Path:
     if not (draft / "keyring").exists():   # only ceph-volume puts the key in the label
         tool("ceph-authtool", "--create-keyring", str(draft / "keyring"), "--gen-key", "-n", f"osd.{number}")
     if not block.is_file():
+        for volume in volumes():
+            if volume.db and volume.path == str(block):
+                (draft / "block.db").symlink_to(volume.db)
         return draft   # ceph-volume makes the final one when it activates the OSD
     tool("chown", "-R", "ceph:ceph", str(draft), str(block))
     tool("sync", "--file-system", str(draft))

@@ -14,6 +14,7 @@ import sys
 from pathlib import Path
 
 sys.path.append("/usr/lib/fournines/python")   # see shipped_library.py
+from fournines.layers.node import db_volumes
 from fournines.layers.node.disk_content import Refused, holds, in_use, tool
 from fournines.layers.node.osd_volumes import Osd, Volume, enabled, volumes
 
@@ -23,6 +24,8 @@ ENABLED = Path("/etc/systemd/system/ceph-osd.target.wants")
 MONITOR_KEYRING = Path("/etc/fournines/ceph.mon.keyring")
 FORMAT_TIMEOUT_S = 900.0
 CRASHES = 5   # restarts in a row after which an OSD counts as failed
+LIST_OSDS = ("ceph", "--name=client.fournines", "--connect-timeout=20", "osd", "info", "--format=json")
+NO_DB = db_volumes.Layout()
 
 # The states of a device or file. Any other text says why it cannot be used.
 BLANK, INACTIVE, PREPARED = "blank", "inactive", "prepared"
@@ -74,12 +77,16 @@ def active_osds() -> int:
     return len(_active())
 
 
+def _has_lost_db(volume: Volume) -> bool:
+    return bool(volume.db) and not tool("lvs", volume.db, check=False)
+
+
 def failed_osds(expected: int, active: set[str]) -> list[Osd]:
     """The OSDs whose disk is gone or unreadable, and those that keep crashing while others here run. If all
     crash, the cause is more likely their configuration."""
     if not (ours := enabled()):
         return []
-    present = {each.osd for each in volumes()}.intersection(ours)
+    present = {each.osd for each in volumes() if not _has_lost_db(each)}.intersection(ours)
     crashing = [osd for osd in sorted(present) if active and osd.number not in active and int(
         tool("systemctl", "show", "--value", "--property=NRestarts", f"ceph-osd@{osd.number}")) >= CRASHES]
     return [*(osd for osd in ours if osd not in present and len(present) < expected), *crashing]
@@ -109,8 +116,7 @@ def _members(fsid: str, found: list[Volume], *, must_know: bool = False) -> tupl
     lost = [osd for osd in enabled() if osd not in {each.osd for each in found}]
     if not lost and all(_is_set_up(each.osd) for each in ours):
         return ours, []
-    listed = tool("ceph", "--name=client.fournines", "--connect-timeout=20", "osd", "info", "--format=json",
-                  check=must_know)
+    listed = tool(*LIST_OSDS, check=must_know)
     return ([each for each in ours if not listed or each.osd.uuid in listed or _is_set_up(each.osd)],
             [osd for osd in lost if not listed or osd.uuid in listed])
 
@@ -150,6 +156,7 @@ def _device_states(fsid: str, paths: list[str]) -> dict[str, str]:
     (ours, lost), real = _members(fsid, found), set(map(os.path.realpath, paths))
     result = {each.osd.uuid: PREPARED if _is_set_up(each.osd) else INACTIVE for each in ours}
     result |= {osd.uuid: FAILED for osd in lost}
+    result |= {volume.osd.uuid: FAILED for volume in ours if _has_lost_db(volume)}
     rest = {path: _content(path, found) for path in paths
             if os.path.realpath(path) not in {each.device for each in ours}}
     moved = min(sum(each.device not in real for each in ours),
@@ -227,7 +234,23 @@ def _uuid_of(pending: Path) -> str:
     return str(uuid.uuid5(uuid.NAMESPACE_OID, pending.read_text()))
 
 
-def states(fsid: str, paths: list[str], file_size: int) -> dict[str, str]:
+def _new_db_devices(fsid: str, db: db_volumes.Layout, data_devices: list[str]) -> list[str]:
+    """The DB devices that have no volume group yet. Raises Refused unless exactly so many are blank."""
+    missing = len(db.devices) - len(db_volumes.groups(fsid))
+    if missing <= 0:
+        return []
+    taken, present = set(map(os.path.realpath, data_devices)), volumes()
+    contents = {path: f"{path} is also the device of an OSD" if os.path.realpath(path) in taken
+                else _content(path, present) for path in db.devices}
+    blank = [path for path, content in contents.items() if content == BLANK]
+    if len(blank) != missing:
+        others = "; ".join(content for content in contents.values() if content != BLANK)
+        raise Refused(f"{missing} of the DB devices must be blank, and {len(blank)} are: "
+                      f"{others or 'write /dev/disk/by-id paths'}")
+    return blank
+
+
+def states(fsid: str, paths: list[str], file_size: int, db: db_volumes.Layout = NO_DB) -> dict[str, str]:
     """The state of each file, or of each OSD and each device that is to become one."""
     real = [os.path.realpath(path) for path in paths]
     if twice := {path: f"{path} is named twice, as {target}" for path, target in zip(paths, real, strict=True)
@@ -235,7 +258,13 @@ def states(fsid: str, paths: list[str], file_size: int) -> dict[str, str]:
         return twice
     if file_size:
         return {path: file_state(Path(path), file_size) for path in paths}
-    return _device_states(fsid, paths)
+    by_device = _device_states(fsid, paths)
+    if db.devices and BLANK in by_device.values():
+        try:
+            _new_db_devices(fsid, db, paths)
+        except Refused as problem:
+            by_device[db.devices[0]] = str(problem)
+    return by_device
 
 
 def summary(found: dict[str, str]) -> dict[str, object]:
@@ -246,9 +275,9 @@ def summary(found: dict[str, str]) -> dict[str, object]:
             "usable": not problem, "problem": problem}
 
 
-def disks(fsid: str, paths: list[str], file_size: int) -> dict[str, object]:
+def disks(fsid: str, paths: list[str], file_size: int, db: db_volumes.Layout = NO_DB) -> dict[str, object]:
     """The fields of ``health.Disks``."""
-    found = states(fsid, paths, file_size)
+    found = states(fsid, paths, file_size, db)
     if file_size:
         return summary(found)
     failed, present = failed_osds(len(paths), _active()), volumes()
@@ -261,13 +290,19 @@ def disks(fsid: str, paths: list[str], file_size: int) -> dict[str, object]:
             "osds": [" ".join(osd) for osd in enabled()], "failed": [" ".join(osd) for osd in failed]}
 
 
-def _format(device: str) -> None:
-    tool("ceph-volume", "lvm", "create", "--bluestore", "--data", device, timeout_s=FORMAT_TIMEOUT_S)
+def _format(device: str, fsid: str, db: db_volumes.Layout) -> None:
+    arguments = ["--data", device]
+    if db.devices:
+        for path in _new_db_devices(fsid, db, [device]):
+            db_volumes.add_device(fsid, path)
+        db_volumes.reclaim(fsid, {osd["uuid"] for osd in json.loads(tool(*LIST_OSDS))})
+        arguments += ["--block.db", db_volumes.allocate(fsid, db)]
+    tool("ceph-volume", "lvm", "create", "--bluestore", *arguments, timeout_s=FORMAT_TIMEOUT_S)
 
 
 def _activate(volume: Volume) -> None:
     """ceph-volume expects an active volume, which it is not if LVM was installed after the boot."""
-    tool("lvchange", "--activate", "y", volume.path)
+    tool("lvchange", "--activate", "y", *filter(None, (volume.path, volume.db)))
     tool("ceph-volume", "lvm", "activate", "--bluestore", *volume.osd, timeout_s=FORMAT_TIMEOUT_S)
 
 
@@ -279,13 +314,13 @@ def _set_up_existing(fsid: str) -> None:
         stop_osd(osd)
         tool("systemctl", "disable", osd.unit)
     for volume in ours:
-        if not _is_set_up(volume.osd):
+        if not _is_set_up(volume.osd) and not _has_lost_db(volume):
             _activate(volume)
 
 
-def create_osds(fsid: str, paths: list[str], file_size: int) -> None:
+def create_osds(fsid: str, paths: list[str], file_size: int, db: db_volumes.Layout = NO_DB) -> None:
     """Format what is blank and start all OSDs. Changes nothing if any device holds other data."""
-    found = states(fsid, paths, file_size)
+    found = states(fsid, paths, file_size, db)
     if problem := summary(found)["problem"]:
         raise Refused(f"{problem}: no OSD was created")
     if not file_size:
@@ -298,7 +333,7 @@ def create_osds(fsid: str, paths: list[str], file_size: int) -> None:
             if directory := osd_on(Path(path)):
                 tool("systemctl", "enable", "--now", _unit(directory))
         elif state == BLANK:
-            _format(path)
+            _format(path, fsid, db)
 
 
 def stop_osd(osd: Osd) -> None:
@@ -315,11 +350,11 @@ def stop_osd(osd: Osd) -> None:
         tool("dmsetup", "remove", "--retry", mapping.name, check=False)
 
 
-def replace_osd(osd: Osd, fsid: str, device: str) -> None:
+def replace_osd(osd: Osd, fsid: str, device: str, db: db_volumes.Layout = NO_DB) -> None:
     """The old OSD is forgotten last, which tells a repeated run that the replacement is complete."""
     state = device_state(device, fsid)
     if state == BLANK:
-        _format(device)
+        _format(device, fsid, db)
     elif state == INACTIVE:
         _activate(next(each for each in volumes() if each.device == os.path.realpath(device)))
     elif state != PREPARED:
@@ -344,7 +379,12 @@ def main(argv: list[str]) -> int:
         command = commands.add_parser(name, help="a part of fournines ceph replace-disk")
         for argument in ("number", "uuid", *more):
             command.add_argument(argument)
+    for command in commands.choices.values():
+        command.add_argument("--db", action="append", default=[], help="a DB device for new OSDs")
+        command.add_argument("--db-slots", type=int, default=1)
+        command.add_argument("--db-bytes", type=int, default=0)
     given = parser.parse_args(argv)
+    db = db_volumes.Layout(given.db, given.db_slots, given.db_bytes)
     try:
         if given.command == "monitor":
             create_monitor(given.fsid, given.name, given.new)
@@ -353,11 +393,11 @@ def main(argv: list[str]) -> int:
         elif given.command == "stop-osd":
             stop_osd(Osd(given.number, given.uuid))
         elif given.command == "replace-osd":
-            replace_osd(Osd(given.number, given.uuid), given.fsid, given.device)
+            replace_osd(Osd(given.number, given.uuid), given.fsid, given.device, db)
         elif given.command == "disks":
-            print(json.dumps(disks(given.fsid, given.paths, given.file_size)))
+            print(json.dumps(disks(given.fsid, given.paths, given.file_size, db)))
         else:
-            create_osds(given.fsid, given.paths, given.file_size)
+            create_osds(given.fsid, given.paths, given.file_size, db)
     except (Refused, OSError) as problem:
         print(problem, file=sys.stderr)
         return 1

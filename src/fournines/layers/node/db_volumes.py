@@ -1,0 +1,68 @@
+"""The logical volumes on DB devices: one volume group for each device, and one volume for each OSD.
+
+A tag marks the groups of a cluster, so they are found whatever their devices are called today. Installed by
+``shipped_library.py``. Standard library only.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from fournines.layers.node.disk_content import Refused, tool
+
+_PREFIX = "osd-db-"
+
+
+class Layout(NamedTuple):
+    """Where the DBs of new OSDs go."""
+
+    devices: Sequence[str] = ()
+    slots: int = 1
+    """How many OSDs share a device."""
+    size_bytes: int = 0
+    """Of each DB, or 0 for an even share."""
+
+
+def _report(kind: str, fsid: str, fields: str) -> list[dict[str, str]]:
+    printed = tool(f"{kind}s", "--reportformat=json", "--units=b", "--nosuffix",
+                   f"--options=vg_name,vg_tags,{fields}")
+    return [row for row in json.loads(printed)["report"][0][kind] if _tag(fsid) in row["vg_tags"].split(",")]
+
+
+def _tag(fsid: str) -> str:
+    return f"fournines.db={fsid}"
+
+
+def groups(fsid: str) -> list[dict[str, str]]:
+    """The cluster's volume groups, with LVM's fields."""
+    return _report("vg", fsid, "vg_extent_size,vg_extent_count,vg_free_count,lv_count")
+
+
+def add_device(fsid: str, device: str) -> None:
+    """The caller has checked that it is blank."""
+    tool("vgcreate", "--addtag", _tag(fsid), f"ceph-db-{os.urandom(8).hex()}", device)
+
+
+def reclaim(fsid: str, members: set[str]) -> None:
+    """Remove the volumes of purged OSDs and interrupted attempts. ``members`` are the UUIDs of all OSDs that
+    the monitors know. LVM refuses a volume that is open."""
+    for row in _report("lv", fsid, "lv_name,lv_tags"):
+        tags = dict(tag.split("=", 1) for tag in row["lv_tags"].split(",") if "=" in tag)
+        if row["lv_name"].startswith(_PREFIX) and tags.get("ceph.osd_fsid") not in members:
+            tool("lvremove", "--yes", f"{row['vg_name']}/{row['lv_name']}")
+
+
+def allocate(fsid: str, layout: Layout) -> str:
+    """Create a volume on the device with the fewest that has room. Returns GROUP/NAME."""
+    for group in sorted(groups(fsid), key=lambda group: int(group["lv_count"])):
+        extents = (layout.size_bytes // int(group["vg_extent_size"])
+                   or int(group["vg_extent_count"]) // layout.slots)
+        if extents <= int(group["vg_free_count"]):
+            name = _PREFIX + os.urandom(8).hex()
+            tool("lvcreate", "--yes", "--extents", str(extents), "--name", name, group["vg_name"])
+            return f"{group['vg_name']}/{name}"
+    raise Refused(f"no room for another DB on {', '.join(layout.devices)}: add a DB device, write a smaller "
+                  "db_size, or run ceph osd purge for OSDs whose disks are gone")
