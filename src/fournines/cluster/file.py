@@ -77,7 +77,8 @@ def load(path: FilePath, specs: Mapping[str, type]) -> Cluster:
     if problems or model is None:
         raise _refusal(path, document, problems)
     cluster = _cluster(model, draft)
-    cluster = replace(cluster, wheels=with_files_in(path.parent, cluster.wheels))
+    cluster = replace(cluster, wheels=with_files_in(path.parent, cluster.wheels),
+                      folder=str(path.parent.absolute()))
     if refused := [*usage_errors(cluster), *tls_errors(cluster)] or _wrong_certificates(cluster, path):
         raise _refusal(path, document, refused)
     policies, unread = read_policies(cluster, model.policies, path.parent)
@@ -247,7 +248,8 @@ def _cluster(model: ClusterFile, draft: Draft) -> Cluster:
         availability=model.availability.seconds() if model.availability is not None else {},
         drills=model.drills.rules() if model.drills is not None else DrillRules(),
         accepted=model.audit.accept if model.audit is not None else {},
-        wheels=model.wheels.settings() if model.wheels is not None else Wheels(), groups=tuple(model.groups))
+        wheels=model.wheels.settings() if model.wheels is not None else Wheels(), groups=tuple(model.groups),
+        aggregates=tuple(name for name, group in model.groups.items() if group.aggregate))
 
 
 def _tls(model: ClusterFile) -> Tls:

@@ -29,6 +29,7 @@ from fournines.cluster.changes import keys
 from fournines.cluster.changes.impact import HARMLESS, Harmless
 from fournines.cluster.config.values import Config
 from fournines.cluster.json_schema.generator import json_schema
+from fournines.cluster.specs.compute_hardware import ComputeHardware
 from fournines.cluster.topology import Bmcs, DrillRules
 from fournines.cluster.wheels import WheelsSection
 from fournines.distros import DISTROS, PLATFORMS
@@ -200,6 +201,11 @@ class GroupSection(Section):
     config: Config = Field(
         default={}, description="Options for its nodes. They replace those of the top-level config.",
         examples=[{"nova": {"DEFAULT": {"cpu_allocation_ratio": 1.0}}}])
+    hardware: ComputeHardware | None = Field(
+        default=None, description="What they give to instances, key by key over hardware of layer compute.")
+    aggregate: bool = Field(
+        default=False, description="Its computes form the host aggregate fournines-group-NAME, with the "
+                                   "property NAME=true. A flavor selects it with group.")
 
 
 class PowerSection(Section):

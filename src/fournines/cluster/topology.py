@@ -203,6 +203,10 @@ class Cluster:
     wheels: Wheels = Wheels()
     groups: tuple[str, ...] = ()
     """The names of the groups of nodes."""
+    aggregates: tuple[str, ...] = ()
+    """Those that are host aggregates."""
+    folder: str = field(default="", compare=False)
+    """The directory of the cluster file."""
 
     @cached_property
     def platform(self) -> Platform:
@@ -232,6 +236,10 @@ class Cluster:
     def with_role(self, *roles: str) -> tuple[Node, ...]:
         """The nodes that have any of these roles, in the order of the file."""
         return tuple(node for node in self.nodes if any(map(node.has, roles)))
+
+    def computes_in(self, group: str) -> tuple[str, ...]:
+        """The names of a group's computes."""
+        return tuple(node.name for node in self.with_role(COMPUTE) if group in node.groups)
 
     @cached_property
     def voters(self) -> tuple[Node, ...]:

@@ -29,7 +29,7 @@ _COMPUTE_FILES = ("/etc/nova/nova-compute.conf", "/etc/neutron/neutron_ovn_metad
 _NOT_ON_COMPUTES = ("database", "api_database", "keystone_authtoken")
 # Defaults that nothing else depends on. A site may replace them without a warning.
 _TUNABLE = {("DEFAULT", "block_device_allocate_retries"),
-            ("filter_scheduler", "build_failure_weight_multiplier"),
+            ("filter_scheduler", "build_failure_weight_multiplier"), ("filter_scheduler", "enabled_filters"),
             ("DEFAULT", "allow_resize_to_same_host"), ("DEFAULT", "reserved_host_memory_mb"),
             ("DEFAULT", "reserved_host_disk_mb"), ("DEFAULT", "default_volume_type"),
             ("libvirt", "live_migration_permit_auto_converge"), ("libvirt", "num_pcie_ports"),

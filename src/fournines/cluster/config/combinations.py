@@ -8,6 +8,7 @@ from fournines.cluster.config.names import DEFAULT_FILTERS, listed
 from fournines.cluster.config.rules import placed
 from fournines.cluster.config.values import section_of
 from fournines.cluster.document import Path, Problem
+from fournines.cluster.specs.compute_hardware import cpus_in, scheduler_filters
 from fournines.cluster.topology import COMPUTE, Cluster, Node, ServiceOption
 
 _Key = tuple[str, str]
@@ -17,7 +18,6 @@ _DEDICATED, _SHARED = ("compute", "cpu_dedicated_set"), ("compute", "cpu_shared_
 _FILTERS = ("filter_scheduler", "enabled_filters")
 _NEEDED_FILTERS = {_DEDICATED: "NUMATopologyFilter", ("DEFAULT", "reserved_huge_pages"): "NUMATopologyFilter",
                    ("pci", "device_spec"): "PciPassthroughFilter", ("pci", "alias"): "PciPassthroughFilter"}
-_MOST_CPUS = 8192
 
 
 class _Nova:
@@ -50,6 +50,11 @@ def combination_errors(cluster: Cluster) -> list[Problem]:
     problems: dict[Problem, None] = {}
     for nova in _by_node(cluster, cluster.with_role(COMPUTE)):
         problems |= dict.fromkeys(_stopping(nova))
+    for nova in _by_node(cluster, cluster.controllers):
+        for name in scheduler_filters(cluster) if nova.text(_FILTERS) else ():
+            if name not in listed(nova.options[_FILTERS]):
+                problems[Problem(nova.paths[_FILTERS], f"enabled_filters lacks {name}, which the computes' "
+                                 "hardware or a flavor needs", "add it, or remove enabled_filters")] = None
     return list(problems)
 
 
@@ -60,7 +65,7 @@ def _stopping(nova: _Nova) -> Iterator[Problem]:
     if is_custom and not nova.text(_CPU_MODELS):
         yield nova.stops(_CPU_MODE, "if it is custom and cpu_models is not set",
                          "write cpu_models beside it, such as [Skylake-Server]")
-    if both := _cpus(nova.text(_DEDICATED)) & _cpus(nova.text(_SHARED)):
+    if both := cpus_in(nova.text(_DEDICATED)) & cpus_in(nova.text(_SHARED)):
         yield nova.stops(_DEDICATED, f"because cpu_shared_set also has CPU {min(both)}",
                          "put each CPU in only one of them")
     pinned, reserved = ("DEFAULT", "vcpu_pin_set"), ("DEFAULT", "reserved_host_cpus")
@@ -75,21 +80,10 @@ def _stopping(nova: _Nova) -> Iterator[Problem]:
         yield nova.stops(enforced, "without volume_use_multipath", "write volume_use_multipath: true too")
 
 
-def _cpus(text: str) -> set[int]:
-    """The CPUs of a set such as ``4-12,^8,15``. Parts that cannot be read are left out."""
-    included: set[int] = set()
-    excluded: set[int] = set()
-    for part in text.replace(" ", "").split(","):
-        first, _, last = part.removeprefix("^").partition("-")
-        if all(number.isdecimal() and len(number) < 6 for number in (first, last or first)):
-            cpus = range(int(first), min(int(last or first), _MOST_CPUS) + 1)
-            (excluded if part.startswith("^") else included).update(cpus)
-    return included - excluded
-
-
 def missing_filters(cluster: Cluster) -> Iterator[Problem]:
     """One warning for each scheduler filter that a compute's options need and a controller lacks."""
-    enabled = [listed(nova.options[_FILTERS]) if _FILTERS in nova.options else DEFAULT_FILTERS
+    usual = (*DEFAULT_FILTERS, *scheduler_filters(cluster))
+    enabled = [listed(nova.options[_FILTERS]) if _FILTERS in nova.options else usual
                for nova in _by_node(cluster, cluster.controllers)]
     reported = set()
     for path, _, option in placed(cluster):

@@ -1,4 +1,4 @@
-"""Groups of nodes: give each member the roles, interfaces, disks and options of its groups.
+"""Groups of nodes: give each member the roles, interfaces, disks, hardware and options of its groups.
 
 Roles add up. For everything else a later group wins over an earlier one, and the node over its groups. The
 members get the settings before the file is validated, so later stages and comparisons see only nodes.
@@ -41,20 +41,24 @@ def with_group_settings(data: Data) -> Data:
         roles = [role for group in groups for role in _list(group.get("roles"))]
         if roles and isinstance(node.setdefault("roles", []), list):
             node["roles"] = [*roles, *_list(node["roles"])]
+        name = str(node.get("name")).partition(".")[0]
         for group in reversed(groups):   # what is set first stays
             for network, interface in _mapping(group.get("interfaces")).items():
                 _mapping(node.setdefault("interfaces", {})).setdefault(network, interface)
             for key, layer in _LAYER_OF_DISKS.items():
                 if key in group:
                     settings = _mapping(_mapping(file.get("layers")).get(layer))
-                    name = str(node.get("name")).partition(".")[0]
                     by_node = f"node_{key.removeprefix(f'{layer}_')}"
                     _mapping(settings.setdefault(by_node, {})).setdefault(name, group[key])
+            for key, value in _mapping(group.get("hardware")).items():
+                compute = _mapping(_mapping(file.get("layers")).get("compute"))
+                hardware = _mapping(compute.setdefault("node_hardware", {})).setdefault(name, {})
+                _mapping(hardware).setdefault(key, value)
     return file
 
 
 def group_errors(data: Data) -> Iterator[Problem]:
-    """Groups that do not exist, and disks for a layer that the file does not have."""
+    """Groups that do not exist, and settings for a layer that the file does not have."""
     file = _mapping(data)
     defined = _mapping(file.get("groups"))
     for index, node in enumerate(_list(file.get("nodes"))):
@@ -65,7 +69,7 @@ def group_errors(data: Data) -> Iterator[Problem]:
                               f"{member} is in group {name}, and there is no such group",
                               proposal(name, list(defined)) if defined else "define it under groups")
     for name, group in defined.items():
-        for key, layer in _LAYER_OF_DISKS.items():
+        for key, layer in {**_LAYER_OF_DISKS, "hardware": "compute", "aggregate": "compute"}.items():
             if key in _mapping(group) and layer not in _mapping(file.get("layers")):
                 yield Problem(("groups", name, key), f"{key} of group {name} needs the layer {layer}",
                               f"write {layer}: under layers, or remove {key}", at_key=True)

@@ -14,7 +14,7 @@ from fournines.errors import ClusterFileError
 from fournines.findings import Finding, Severity
 from fournines.layers import backends, remote_nodes
 from fournines.layers.availability import HYPERVISORS, ModelService, Tier, Way
-from fournines.layers.compute import artifacts, encryption, health, identity, migration, ports, telemetry
+from fournines.layers.compute import artifacts, encryption, hardware, health, host_preparation, identity, migration, ports, telemetry
 from fournines.layers.compute.spec import ComputeSpec
 from fournines.layers.layer import Layer, Site
 from fournines.layers.lifecycle import Below, Daemon, Lifecycle, Reset, Restore, Skip, Stop, Upgrade
@@ -51,6 +51,8 @@ def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
         raise ClusterFileError([Finding(Severity.ERROR, f"node_hypervisors names {name}, which is no compute",
                                         proposal(name, list(nodes)), where="layers.compute")
                                 for name in unknown])
+    if problems := list(dict.fromkeys(hardware.problems(cluster, _spec(cluster)))):
+        raise ClusterFileError(problems)
     # A compute that also runs Cinder has its key already. libvirt_secret reads it as root.
     others = tuple(node.name for node in cluster.with_role(COMPUTE)
                    if not (node.has(CONTROLLER) and "cinder" in services))
@@ -92,7 +94,7 @@ def _contribute(site: Site) -> Contribution:
     joining = tuple(name for name in nodes if name in site.joining)
     steps = (*checks, *encryption.steps(site, nodes, artifacts.LIBVIRT_UNIT),
              *identity.steps(joining, site.release.command(*identity.PYTHON)),
-             *remote_nodes.before_nova(site.cluster))
+             *remote_nodes.before_nova(site.cluster), *host_preparation.steps(site.cluster))
     packages = sorted((*site.distribution.packages.hypervisor, *site.release.packages["compute"]))
     return Contribution(
         packages=dict.fromkeys(nodes, (*packages, *spec.console_packages(site.distro),
@@ -103,8 +105,9 @@ def _contribute(site: Site) -> Contribution:
         services=_services(site, steps),
         steps=steps,
         probes=(*health.probes(nodes), *encryption.probes(site, nodes), *identity.probes(joining),
-                *telemetry.probes(site.cluster, nodes)),
-        invariants=(*health.invariants(site, nodes), *telemetry.invariants(site.cluster, nodes)),
+                *telemetry.probes(site.cluster, nodes), *host_preparation.probes(site.cluster)),
+        invariants=(*health.invariants(site, nodes), *telemetry.invariants(site.cluster, nodes),
+                    *host_preparation.invariants(site.cluster)),
         members=(health.members(site, nodes),))
 
 

@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from functools import lru_cache
 
 from fournines.artifacts import environment, ini, systemd
 from fournines.artifacts.document import notice
 from fournines.blueprint.contribution import BrokerAccount
 from fournines.blueprint.files import NodeFile
+from fournines.cluster.specs.compute_hardware import pci_aliases
 from fournines.cluster.topology import Cluster, Node
 from fournines.layers import backends, oslo, remote_nodes, tls
-from fournines.layers.compute import encryption, host_memory, migration
+from fournines.layers.compute import encryption, hardware, host_memory, host_preparation, migration
 from fournines.layers.compute.health import LIBVIRT_UNIT as LIBVIRT_UNIT
 from fournines.layers.compute.health import METADATA_UNIT as METADATA_UNIT
 from fournines.layers.compute.health import NOVA_UNIT as NOVA_UNIT
@@ -68,9 +70,11 @@ def _nova(site: Site, spec: ComputeSpec, node: Node) -> tuple[NodeFile, ...]:
                for user in dict.fromkeys(backends.ceph_user(site.cluster, each)
                                          for each in ceph_users(site.cluster))]
     permitted = ["+" + systemd.command(remote_nodes.MAY_START_NOVA)] if site.cluster.remote_nodes else []
+    pages = spec.hardware_of(node.name).huge_pages
+    reserve = ["-+" + systemd.command(host_preparation.reserve_command(pages))] if pages else []
     command = (site.release.program("nova-compute"), f"--config-file={config}")
     service = {"User": "nova", "Group": "nova", "WorkingDirectory": "~",
-               "ExecStartPre": [*permitted, *secrets],
+               "ExecStartPre": [*permitted, *secrets, *reserve],
                "ExecStart": systemd.command(command)}
     return (NodeFile(config, ini.emit(_nova_config(site, spec, node)).encode(), 0o640, "root", "nova",
                      secret=True),
@@ -80,12 +84,17 @@ def _nova(site: Site, spec: ComputeSpec, node: Node) -> tuple[NodeFile, ...]:
             script("compute", secret_script))
 
 
+@lru_cache(maxsize=1)   # it reads all computes, and each of them needs it
+def _pci_aliases(site: Site) -> tuple[str, ...]:
+    return pci_aliases(site.cluster)
+
+
 def _nova_config(site: Site, spec: ComputeSpec, node: Node) -> ini.Document:
     cluster = site.cluster
     messaging = oslo.messaging(site, BrokerAccount("nova", "api.nova.broker"))
     hypervisor = spec.hypervisor_of(node.name)
     emulated: oslo.Section = {"cpu_mode": "none", "tb_cache_size": 64} if hypervisor == "qemu" else {}
-    return ini.oslo({
+    return ini.oslo(hardware.with_options(spec.hardware_of(node.name), _pci_aliases(site), {
         "DEFAULT": {
             "use_stderr": True,
             "host": node.name,
@@ -134,7 +143,7 @@ def _nova_config(site: Site, spec: ComputeSpec, node: Node) -> ini.Document:
         },
         **dict(_consoles(site, spec, node)),
         **oslo.nova_clients(site),
-    })
+    }))
 
 
 def _disks(cluster: Cluster) -> oslo.Section:

@@ -3,16 +3,25 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, fields, replace
 from typing import Annotated, Literal
 
-from fournines.cluster.changes.impact import NEEDED, SHRINKS, disruptive, impossible
+from fournines.cluster.changes.impact import NEEDED, SHRINKS, Case, disruptive, impossible
 from fournines.cluster.notation import Wrong
+from fournines.cluster.specs.compute_hardware import ComputeHardware
+from fournines.cluster.topology import COMPUTE
 from fournines.distros import Distro
 
 Hypervisor = Literal["kvm", "qemu"]
+_PLAIN = ComputeHardware()
 _HYPERVISOR = disruptive("running instances cannot be live-migrated until their next hard reboot")
 _DISKS = impossible("existing instances would lose their disks")
+_HARDWARE = disruptive(
+    "running instances keep their CPU model until a hard reboot, and Nova refuses to give up CPUs and "
+    "devices that they use", "empty the compute first with fournines node drain", Case(
+        "of an existing compute", lambda edit: any(
+            edit.former.hardware_of(node.name) != edit.section.hardware_of(node.name)
+            for node in edit.old.with_role(COMPUTE) if node.name in {new.name for new in edit.new.nodes})))
 _CONSOLES = disruptive("its proxy stops, and open consoles close", case=SHRINKS)
 
 
@@ -28,6 +37,8 @@ class ComputeSpec:
     its next hard reboot.
     disks: where instances that boot from an image keep their disks: in ceph, or local, as files in
     /var/lib/nova/instances on their compute.
+    hardware: what every compute gives to instances. node_hardware: the keys of it that differ, by node name.
+    A group's hardware does the same for all its nodes.
     """
 
     CHANGES = NEEDED
@@ -36,6 +47,8 @@ class ComputeSpec:
     consoles: Annotated[tuple[Literal["novnc", "spice"], ...], _CONSOLES] = ("novnc",)
     node_hypervisors: Annotated[Mapping[str, Hypervisor], _HYPERVISOR] = field(default_factory=dict)
     disks: Annotated[Literal["ceph", "local"], _DISKS] = "ceph"
+    hardware: Annotated[ComputeHardware | None, _HARDWARE] = None
+    node_hardware: Annotated[Mapping[str, ComputeHardware], _HARDWARE] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
         if not self.consoles or len(set(self.consoles)) != len(self.consoles):
@@ -45,6 +58,13 @@ class ComputeSpec:
     def hypervisor_of(self, node: str) -> Hypervisor:
         """The hypervisor of a compute."""
         return self.node_hypervisors.get(node, self.hypervisor)
+
+    def hardware_of(self, node: str) -> ComputeHardware:
+        """What a compute gives to instances."""
+        usual, own = self.hardware or _PLAIN, self.node_hardware.get(node)
+        if own is None:
+            return usual
+        return replace(usual, **{key.name: value for key in fields(own) if (value := getattr(own, key.name))})
 
     def console_packages(self, distro: Distro) -> tuple[str, ...]:
         """What a compute needs for the consoles, beyond the layer's packages."""

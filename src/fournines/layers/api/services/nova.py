@@ -13,6 +13,8 @@ from fournines.blueprint.contribution import SecretKind, SecretNeed
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.requests import Run
 from fournines.blueprint.steps import start_of
+from fournines.cluster.config.names import DEFAULT_FILTERS
+from fournines.cluster.specs.compute_hardware import pci_aliases, scheduler_filters
 from fournines.cluster.topology import COMPUTE, Cluster, Node
 from fournines.layers import backends, oslo, service_registry
 from fournines.layers.api import settings, units, uwsgi
@@ -82,6 +84,8 @@ def _with_chosen_consoles(service: ApiService, cluster: Cluster) -> ApiService:
 def _config(site: Site, node: Node) -> ini.Document:
     messaging, clients = settings.messaging(site, SERVICE.broker_account), oslo.nova_clients(site)
     workers = settings.spec_of(site.cluster).workers
+    filters, aliases = scheduler_filters(site.cluster), pci_aliases(site.cluster)
+    enabled = {"enabled_filters": ",".join((*DEFAULT_FILTERS, *filters))} if filters else {}
     return ini.oslo({
         "DEFAULT": {
             "use_stderr": True,
@@ -102,7 +106,8 @@ def _config(site: Site, node: Node) -> ini.Document:
                     "metadata_proxy_shared_secret": site.secret(backends.METADATA_SECRET)},
         "oslo_concurrency": {"lock_path": "/var/lib/nova/locks"},
         # Nova would shun a compute after one failed build, also for a user's bad image, until one succeeds.
-        "filter_scheduler": {"build_failure_weight_multiplier": 0},
+        "filter_scheduler": {"build_failure_weight_multiplier": 0, **enabled},
+        **({"pci": {"alias": aliases}} if aliases else {}),
         "oslo_middleware": {"enable_proxy_headers_parsing": True},
         # The schedulers elect one of themselves to map new computes to the cell.
         "scheduler": {"workers": workers, "discover_hosts_in_cells_interval": _DISCOVER_HOSTS_S,
