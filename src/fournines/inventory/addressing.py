@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable
 from ipaddress import IPv4Address, IPv4Network
 from typing import TypeAlias
 
-from fournines.cluster.topology import COMPUTE, CONTROLLER, GATEWAY, INTERNAL, PUBLIC
+from fournines.cluster.topology import COMPUTE, CONTROLLER, GATEWAY, INTERNAL, PUBLIC, STORAGE
 from fournines.inventory.deployment import Deployment, Host, ipv4
 from fournines.inventory.notes import Topic
 from fournines.inventory.writer import Outline
@@ -60,6 +60,11 @@ def add_addresses(outline: Outline, deployment: Deployment, resolve: Resolver) -
                      - {None, "", *(host.interfaces.get("management") for host in deployment.hosts)}):
         deployment.note(Topic.FEATURES, "", f"interface {min(map(str, interface))} of the public VIP",
                         "its address is in network management")
+    storage = deployment.networks.get("storage")
+    if storage and not (management and storage.overlaps(management)):
+        _network(outline, deployment, "storage", storage, "Ceph and its clients")
+        outline.put(("layers", "ceph", "public_network"), "storage")
+        guesser.add("storage", storage, CONTROLLER, COMPUTE, STORAGE)
     if "ovn" in outline.settings["layers"]:
         _tenant_networks(outline, deployment, guesser)
 

@@ -45,6 +45,11 @@ def add_interfaces(outline: Outline, deployment: Deployment) -> None:
         outline.put(key, {"roles": list(provider.roles), **vlans})
         members = [index for index, node in enumerate(nodes) if {*node["roles"]} & {*provider.roles}]
         _interfaces(outline, deployment, name, members, key)
+        if network := deployment.external_networks.get(name):
+            outline.put(("layers", "ovn", "external_networks", name), network, optional=True,
+                        origin=f"the external network on {name}")
+        else:
+            outline.comments[key] = "for floating IPs on it, add its subnet under external_networks"
 
 
 def _interfaces(outline: Outline, deployment: Deployment, network: str, members: list[int], key: Key) -> None:
@@ -71,6 +76,23 @@ def add_certificates(outline: Outline, deployment: Deployment, directory: Path) 
             deployment.inputs.take_file(path)
         outline.put(("tls", name), {key: relative(path, directory) for key, path in paths.items() if path},
                     optional=True, origin=f"the {name} certificate")
+
+
+def add_ldap_domains(outline: Outline, deployment: Deployment) -> None:
+    """Where an option is not set, the domain gets Keystone's default, so that it finds the same users."""
+    for name, (place, written) in deployment.ldap_domains.items():
+        options = {"query_scope": "one", **written}
+        suffix = options.get("suffix", "")
+        domain: dict[str, object] = {
+            "urls": [url.rstrip("/") for url in options.pop("url", "").replace(",", " ").split()],
+            "users": options.pop("user_tree_dn", suffix and f"ou=Users,{suffix}"),
+            "groups": options.pop("group_tree_dn", suffix and f"ou=UserGroups,{suffix}"),
+            "bind_dn": options.pop("user", "")}
+        domain["options"] = {key: {"true": True, "false": False}.get(value.lower(), value)
+                             for key, value in options.items()}
+        outline.put(("layers", "api", "ldap_domains", name.lower()),
+                    {key: value for key, value in domain.items() if value},
+                    f"from {place}", optional=True, origin=str(place))
 
 
 def add_options(outline: Outline, deployment: Deployment, directory: Path) -> None:

@@ -42,6 +42,7 @@ class Host:
     """By network or provider network, including networks that the host is not in."""
     addresses: dict[str, IPv4Address] = field(default_factory=dict)
     """In networks other than management."""
+    db_devices: list[str] = field(default_factory=list)
 
     def runs(self, service: str) -> bool:
         """Whether the service's options have an effect on it."""
@@ -100,7 +101,7 @@ class Deployment:
     tool: str
     hosts: list[Host] = field(default_factory=list)
     networks: dict[str, IPv4Network] = field(default_factory=dict)
-    """Those of management, public, tunnel and external whose prefix is known."""
+    """Those of management, public, tunnel, storage and external whose prefix is known."""
     vips: dict[str, Endpoint] = field(default_factory=dict)
     services: list[str] = field(default_factory=list)
     uses_ceph: bool = False
@@ -133,6 +134,11 @@ class Deployment:
     distributed_floating_ips: bool = False
     dns_domain: str = ""
     name_servers: list[str] = field(default_factory=list)
+    external_instances: bool = False
+    external_networks: dict[str, dict[str, object]] = field(default_factory=dict)
+    """The settings of each further one, by its name."""
+    ldap_domains: dict[str, tuple[Place | str, dict[str, str]]] = field(default_factory=dict)
+    """By name: where it is defined, and the options of its section [ldap] without the password."""
     _assigned: set[Option] = field(default_factory=set, init=False)
 
     def __post_init__(self) -> None:
@@ -143,7 +149,7 @@ class Deployment:
     @property
     def external_roles(self) -> set[str]:
         """The roles that are connected to the external network."""
-        return {GATEWAY, COMPUTE} if self.distributed_floating_ips else {GATEWAY}
+        return {GATEWAY, COMPUTE} if self.distributed_floating_ips or self.external_instances else {GATEWAY}
 
     @property
     def has_public_name(self) -> bool:
@@ -160,6 +166,19 @@ class Deployment:
             self._assigned.add(option)
             self.options.append(option)
         self.effective.setdefault(option.key, {})[host.name] = option
+
+    def set_ldap_option(self, domain: str, name: str, value: str | None, place: Place) -> None:
+        """``value`` is None if it cannot be translated. The password is never kept."""
+        options = self.ldap_domains.setdefault(domain, (place, {}))[1]
+        if name == "password":
+            self.note(Topic.OPTIONS, place, f"the bind password of domain {domain}",
+                      f"store it as ldap.{domain.lower()} with fournines import-secrets")
+        elif name in ("tls_cacertfile", "tls_cacertdir"):
+            self.note(Topic.OPTIONS, place, f"{name} of domain {domain}", "name a copy of the CA as its ca")
+        elif value is None:
+            self.note(Topic.OPTIONS, place, f"{name} of domain {domain} is not a plain value of [ldap]")
+        else:
+            options[name] = value
 
     def assign_options(self) -> None:
         """Set each option that was only added to ``options``, on its host or on all that run its service."""

@@ -10,7 +10,7 @@ from fournines.cluster.topology import COMPUTE, CONTROLLER, GATEWAY, PUBLIC
 from fournines.errors import FourninesError
 from fournines.inventory import kolla
 from fournines.inventory.ansible import read_inventory
-from fournines.inventory.deployment import Deployment, ipv4, network_of
+from fournines.inventory.deployment import Deployment, Provider, ipv4, network_of
 from fournines.inventory.inputs import Inputs
 from fournines.inventory.notes import Topic
 from fournines.inventory.variables import Variable, Variables, defaults
@@ -54,7 +54,7 @@ def read_kayobe(directory: Path) -> Deployment:
     cloud = kolla.cloud_of(deployment, scopes)
     names = {purpose: cloud.text(f"{variable}_net_name") for purpose, variable in (
         ("management", "internal"), (PUBLIC, "public"), ("tunnel", "tunnel"), ("admin", "admin_oc"))}
-    names["external"] = _external(deployment, cloud, names)
+    names["external"] = _external(cloud, names)
     derived = defaults(_kolla_variables(names))
     scopes = {name: inputs.scope({**below, **derived, **{key: each for key, each in scope.defined.items()
                                                         if each is not below.get(key)}})
@@ -62,6 +62,9 @@ def read_kayobe(directory: Path) -> Deployment:
     _networks(deployment, scopes, names)
     kolla.add_cloud(deployment, inventory, scopes, directory / "networks.yml",
                     [each / "kolla" / "config" for each in layers], directory / "kolla" / "certificates")
+    for name in cloud.texts("external_net_names"):
+        if name != names["external"]:
+            _further_external(deployment, scopes, name, is_shared=name in names.values())
     deployment.time_servers = _time_servers(cloud)
     return deployment
 
@@ -79,14 +82,36 @@ def _kolla_globals(inputs: Inputs, layers: list[Path]) -> dict[str, Variable]:
     return found
 
 
-def _external(deployment: Deployment, cloud: Variables, names: Mapping[str, str]) -> str:
+def _external(cloud: Variables, names: Mapping[str, str]) -> str:
     """The first external network, unless the control plane uses it too."""
     external = cloud.texts("external_net_names")
-    usable = next((name for name in external if name not in (names["management"], names["tunnel"])), "")
-    for name in (name for name in external if name != usable):
+    return next((name for name in external if name not in (names["management"], names["tunnel"])), "")
+
+
+def _further_external(deployment: Deployment, scopes: Mapping[str, Variables], name: str, *,
+                      is_shared: bool) -> None:
+    """It becomes a provider network, and an external network if its subnet is known."""
+    cloud = kolla.cloud_of(deployment, scopes)
+    has_gateways = any(GATEWAY in host.roles for host in deployment.hosts)
+    roles = deployment.external_roles | (set() if has_gateways else {CONTROLLER})
+    hosts = [host for host in deployment.hosts if roles.intersection(host.roles)]
+    if is_shared or not all(scopes[host.name].peek().text(f"{name}_interface") for host in hosts):
         deployment.note(Topic.FEATURES, cloud.place("external_net_names"), f"external network {name}",
                         "it needs an interface of its own, as network external or under provider_networks")
-    return usable
+        return
+    physical = f"physnet{len(deployment.providers) + 2}"
+    deployment.providers[physical] = Provider(sorted(deployment.external_roles))
+    for host in hosts:
+        host.interfaces[physical] = scopes[host.name].text(f"{name}_interface")
+    if all(_subnet(cloud.peek(), name).values()):
+        deployment.external_networks[physical] = {"physical_network": physical, **_subnet(cloud, name),
+                                                  "instances": deployment.external_instances}
+
+
+def _subnet(cloud: Variables, name: str) -> dict[str, str]:
+    pool = [cloud.text(f"{name}_neutron_allocation_pool_{end}") for end in ("start", "end")]
+    return {"cidr": cloud.text(f"{name}_cidr"), "floating_range": "-".join(pool) if all(pool) else "",
+            "gateway": cloud.text(f"{name}_neutron_gateway") or cloud.text(f"{name}_gateway")}
 
 
 def _kolla_variables(names: Mapping[str, str]) -> dict[str, str]:
@@ -122,10 +147,8 @@ def _networks(deployment: Deployment, scopes: Mapping[str, Variables], names: Ma
             if address := ipv4(scopes[host.name].expand(f"{{{{ {name}_ips[inventory_hostname] }}}}") or ""):
                 host.addresses[purpose] = address
     if "external" in deployment.networks:
-        name = names["external"]
-        deployment.gateway = ipv4(cloud.text(f"{name}_neutron_gateway") or cloud.text(f"{name}_gateway"))
-        pool = [cloud.text(f"{name}_neutron_allocation_pool_{end}") for end in ("start", "end")]
-        deployment.floating_range = "-".join(pool) if all(pool) else ""
+        subnet = _subnet(cloud, names["external"])
+        deployment.gateway, deployment.floating_range = ipv4(subnet["gateway"]), subnet["floating_range"]
 
 
 def _time_servers(cloud: Variables) -> list[str]:

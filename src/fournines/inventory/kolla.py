@@ -174,11 +174,7 @@ def _interfaces(deployment: Deployment, scopes: Mapping[str, Variables], cloud: 
     has_gateways = any(GATEWAY in host.roles for host in deployment.hosts)
     connected = {*roles, GATEWAY if has_gateways else CONTROLLER,
                  *([COMPUTE] if deployment.distributed_floating_ips else [])}
-    if on_computes and not deployment.distributed_floating_ips:
-        deployment.note(Topic.FEATURES, cloud.place("enable_neutron_provider_networks"),
-                        "enable_neutron_provider_networks for the first physical network",
-                        "only gateways connect to network external; for instances directly on a physical "
-                        "network, add it under provider_networks of layer ovn")
+    deployment.external_instances = on_computes
     for host in deployment.hosts:
         variables = scopes[host.name]
         host.interfaces["management"] = variables.text("api_interface")

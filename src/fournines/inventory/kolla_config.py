@@ -55,8 +55,7 @@ def read_overrides(deployment: Deployment, directory: Path,
         elif service in configurable and path.name in ("policy.yaml", "policy.json") and len(parts) == 2:
             deployment.policies[service] = path   # policy.yaml comes last, and wins
         elif parts[:2] == ("keystone", "domains"):
-            inputs.skip_file(Topic.FEATURES, path, "this domain of Keystone",
-                             "write an LDAP domain under ldap_domains of layer api, not under config")
+            _read_domain(deployment, path, scopes)
         elif path.name == "ceph.conf":
             deployment.ceph_config = deployment.ceph_config or path
             deployment.ceph_configs.append(path)
@@ -65,6 +64,20 @@ def read_overrides(deployment: Deployment, directory: Path,
         else:
             inputs.skip_file(Topic.OPTIONS, path, "a cluster file has no place for this file",
                              _BY_HAND if service in configurable and path.suffix in (".conf", ".ini") else "")
+
+
+def _read_domain(deployment: Deployment, path: Path, scopes: Mapping[str, Variables]) -> None:
+    """Keystone's file for one domain, keystone.NAME.conf."""
+    named = re.fullmatch(r"keystone\.(.+)\.conf", path.name)
+    parsed = _parsed(deployment, path) if named else {}
+    if not named or parsed.pop(("identity", "driver"), [("", "")])[0][0] != "ldap":
+        deployment.inputs.skip_file(Topic.FEATURES, path, "this file is no LDAP domain",
+                                    "ldap_domains of layer api has the domains and their CAs")
+        return
+    scope = next(scopes[host.name] for host in deployment.hosts if CONTROLLER in host.roles)
+    for (section, name), lines in parsed.items():
+        text, place = lines[-1]
+        deployment.set_ldap_option(named[1], name, scope.expand(text) if section == "ldap" else None, place)
 
 
 def _merge_order(path: Path) -> tuple[bool, int, bool, Path]:

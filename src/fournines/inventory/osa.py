@@ -8,7 +8,7 @@ from ipaddress import IPv4Interface
 from pathlib import Path
 
 from fournines.cluster.notation import shown
-from fournines.cluster.topology import COMPUTE, CONTROLLER, GATEWAY, INTERNAL, PUBLIC
+from fournines.cluster.topology import COMPUTE, CONTROLLER, GATEWAY, INTERNAL, PUBLIC, STORAGE
 from fournines.findings import Place
 from fournines.inventory.deployment import (
     SERVICES,
@@ -31,6 +31,10 @@ _NETWORKS = {"container": "management", "management": "management", "tunnel": "t
 _OVERRIDES = {**{f"{name}_{name}_conf_overrides": name for name in SERVICES},
               "gnocchi_conf_overrides": "gnocchi", "glance_glance_api_conf_overrides": "glance",
               "neutron_ml2_conf_ini_overrides": "neutron"}
+# The variables nova_NAME that are Nova's option NAME on a compute, each with its section.
+_COMPUTE_OPTIONS = {"cpu_mode": "libvirt", **dict.fromkeys((
+    "cpu_allocation_ratio", "ram_allocation_ratio", "disk_allocation_ratio", "reserved_host_memory_mb",
+    "reserved_host_disk_mb"), "DEFAULT")}
 
 
 def is_user_config(path: Path) -> bool:
@@ -50,6 +54,10 @@ def read_osa(path: Path) -> Deployment:
     _vips(deployment, cloud)
     _provider_networks(deployment, cloud)
     _certificate(deployment, cloud)
+    for domain, options in inside(cloud.defined.get("keystone_ldap")).items():
+        cloud.use("keystone_ldap")
+        for name, option in inside(options).items():
+            deployment.set_ldap_option(domain, name, cloud.expand(option.value), option.place)
     for host in deployment.hosts:
         _overrides(deployment, host, scopes[host.name])
     deployment.uses_ceph = "ceph_mons" in cloud.defined or bool(config.groups.get("ceph_mon"))
@@ -83,6 +91,8 @@ def _networks(deployment: Deployment, config: UserConfig, cloud: Variables) -> N
         network = network_of(networks.text(name))
         if network and name in _NETWORKS and _NETWORKS[name] not in deployment.networks:
             deployment.networks[_NETWORKS[name]] = network
+        elif network and name == "storage" and any(STORAGE in host.roles for host in deployment.hosts):
+            deployment.networks[name] = network
         else:
             networks.use(name)
             deployment.note(Topic.FEATURES, variable.place, f"network {name}")
@@ -131,6 +141,8 @@ def _provider_network(deployment: Deployment, cloud: Variables, entry: Variable,
     network = Variables({**cloud.defined, **keys}, cloud.used)
     peeked = network.peek()
     kind, name, queue = peeked.text("type"), peeked.text("net_name"), _NETWORKS.get(peeked.text("ip_from_q"))
+    if peeked.text("ip_from_q") == "storage" and "storage" in deployment.networks:
+        queue = "storage"
     source = "network_interface" if "network_interface" in keys else "host_bind_override"
     if not queue and (kind not in ("flat", "vlan") or peeked.text(source) in ("", *interfaces.values())):
         name = name or peeked.text("ip_from_q") or peeked.text("container_bridge")
@@ -141,7 +153,7 @@ def _provider_network(deployment: Deployment, cloud: Variables, entry: Variable,
     deployment.inputs.scope(deployment.inputs.record(keys))   # those that are not used below are listed
     if queue:
         network.use("ip_from_q")
-        interfaces[queue] = interfaces[queue] or network.text("container_bridge")
+        interfaces[queue] = interfaces.get(queue) or network.text("container_bridge")
     elif network.text("type") == "flat" and "external" not in interfaces:
         interfaces["external"] = network.text(source)
     else:
@@ -159,6 +171,9 @@ def _certificate(deployment: Deployment, cloud: Variables) -> None:
 
 
 def _overrides(deployment: Deployment, host: Host, scope: Variables) -> None:
+    for name, section in _COMPUTE_OPTIONS.items():
+        if "nova" in deployment.services and host.runs("nova") and (value := scope.text(f"nova_{name}")):
+            deployment.set_option(Option("nova", section, name, value, scope.place(f"nova_{name}")), host)
     for variable, service in _OVERRIDES.items():
         if service in deployment.services and host.runs(service) and isinstance(scope.raw(variable), dict):
             scope.use(variable)

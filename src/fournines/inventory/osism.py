@@ -8,7 +8,7 @@ from pathlib import Path
 from fournines.cluster.topology import STORAGE
 from fournines.inventory import kolla
 from fournines.inventory.ansible import Group, Inventory, read_inventory
-from fournines.inventory.deployment import Deployment
+from fournines.inventory.deployment import Deployment, network_of
 from fournines.inventory.notes import Topic
 from fournines.inventory.reading import inside, read_text
 from fournines.inventory.variables import Variables, defaults
@@ -44,6 +44,10 @@ def read_osism(directory: Path) -> Deployment:
     deployment.skip_placement("", "ceph-control", inventory.members("ceph-control"))
     for host in (host for host in deployment.hosts if STORAGE in host.roles):
         host.devices = _devices(deployment, scopes[host.name])
+        host.db_devices = _db_devices(scopes[host.name])
+        if network := network_of(scopes[host.name].peek().text("public_network")):
+            scopes[host.name].text("public_network")
+            deployment.networks["storage"] = network
     deployment.time_servers = kolla.cloud_of(deployment, scopes).texts("chrony_servers")
     return deployment
 
@@ -64,7 +68,17 @@ def _devices(deployment: Deployment, variables: Variables) -> list[str]:
     if not disks:
         return variables.texts("devices")
     variables.use("ceph_osd_devices")
-    if any({"db_pv", "wal_pv"} & inside(each).keys() for each in disks.values()):
-        deployment.note(Topic.FEATURES, "", "DB and WAL devices of ceph_osd_devices",
-                        "Fournines keeps each OSD on one disk")
+    if any("wal_pv" in inside(disk) for disk in disks.values()):
+        deployment.note(Topic.FEATURES, "", "WAL devices of ceph_osd_devices",
+                        "Fournines keeps an OSD's WAL with its DB")
     return [f"/dev/{name.removeprefix('/dev/')}" for name in disks]
+
+
+def _db_devices(variables: Variables) -> list[str]:
+    """Each of ``ceph_osd_devices`` may name one, and ``dedicated_devices`` is the older list."""
+    names = []
+    for disk in inside(variables.defined.get("ceph_osd_devices")).values():
+        names += [variables.expand(setting.value) for key, setting in inside(disk).items()
+                  if key in ("db_pv", "db_wal_pv")]
+    return list(dict.fromkeys(f"/dev/{name.removeprefix('/dev/')}"
+                              for name in names or variables.texts("dedicated_devices") if name))

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from fournines.cluster.topology import COMPUTE, CONTROLLER, GATEWAY, ROLES, STORAGE
 from fournines.inventory.addressing import MISSING, Resolver, add_addresses
-from fournines.inventory.customizing import add_certificates, add_interfaces, add_options, relative
+from fournines.inventory.customizing import add_certificates, add_interfaces, add_ldap_domains, add_options, relative
 from fournines.inventory.deployment import RELEASES, SERVICES, Deployment, ipv4
 from fournines.inventory.notes import Topic
 from fournines.inventory.writer import Outline
@@ -30,6 +30,7 @@ def translate(deployment: Deployment, resolve: Resolver, directory: Path) -> Out
     add_addresses(outline, deployment, resolve)
     add_options(outline, deployment, directory)   # before the interfaces, because it has their VLANs
     add_interfaces(outline, deployment)
+    add_ldap_domains(outline, deployment)
     _logins(outline, deployment)
     add_certificates(outline, deployment, directory)
     outline.skipped = deployment.inputs.left_out(services)
@@ -113,7 +114,8 @@ def _layers(outline: Outline, deployment: Deployment, services: list[str], direc
         layer("images", "a replicated directory for Glance")
     if "neutron" in services:
         layer("ovn", "tenant networks, routers and floating IPs", dns_domain=deployment.dns_domain,
-              distributed_floating_ips=deployment.distributed_floating_ips)
+              distributed_floating_ips=deployment.distributed_floating_ips,
+              external_instances=deployment.external_instances)
     layer("api", "the OpenStack services", services=services, region=deployment.region,
           workers=_number(deployment.workers), notifications="ceilometer" in services)
     if "cinder" in services and deployment.volume_backups:
@@ -152,14 +154,17 @@ def _external_ceph(outline: Outline, deployment: Deployment, services: list[str]
 
 def _devices(outline: Outline, deployment: Deployment) -> None:
     """Disks are never guessed."""
-    devices = {node["name"].partition(".")[0]: host.devices
+    devices = {node["name"].partition(".")[0]: (host.devices, host.db_devices)
                for node, host in zip(outline.settings["nodes"], deployment.hosts, strict=True)
                if STORAGE in host.roles}
     first = next(iter(devices.values()))
     same = all(each == first for each in devices.values())
-    for name, disks in {"": first}.items() if same else devices.items():
+    for name, (disks, fast) in {"": first}.items() if same else devices.items():
         outline.put(("layers", "ceph", *(("node_devices", name) if name else ("devices",))),
                     disks or [MISSING], todo="" if disks else "write the blank disks for the OSDs")
+        if fast:
+            outline.put(("layers", "ceph", *(("node_db_devices", name) if name else ("db_devices",))), fast,
+                        optional=True, origin="the DB devices")
 
 
 def _number(text: str) -> int | str:
