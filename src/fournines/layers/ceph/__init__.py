@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import replace
 from functools import partial
 
-from fournines.blueprint.contribution import Contribution, Exchange, SecretKind, SecretNeed
+from fournines.blueprint.contribution import Contribution, Exchange, RbdClient, SecretKind, SecretNeed
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.hardware import Disk, Hardware
 from fournines.blueprint.operation import Work
 from fournines.blueprint.preconditions import precondition
+from fournines.blueprint.predicate import Either
 from fournines.cluster.changes.keys import racks_of
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import STORAGE, Cluster
@@ -86,7 +86,7 @@ def contribute(site: Site) -> Contribution:
     imported, pools = users.imported(ceph.monitors, clients), users.pools(clients)
     device_classes.check(spec, pools)
     has_users = health.HasUsers(tuple(user.digest(site.secrets) for user in imported))
-    usable = replace(has_users, former=tuple(user.digest(site.secrets) for user in users.former(clients)))
+    usable = Either((_usable(site, ceph, clients), _usable(site, ceph, users.without_backup_user(clients))))
     keyring = "".join(user.keyring(site.secrets, with_caps=True) for user in imported)
     joining = tuple(name for name in ceph.storage if name in site.joining)
     return Contribution(
@@ -108,6 +108,12 @@ def contribute(site: Site) -> Contribution:
         invariants=(*health.invariants(ceph, pools, usable), *checks.invariants(ceph),
                     *device_classes.invariants(ceph)),
         members=health.members(ceph), storage=(partial(checks.report, ceph),))
+
+
+def _usable(site: Site, ceph: topology.Topology, clients: Sequence[RbdClient]) -> health.HasUsers:
+    current, former = users.imported(ceph.monitors, clients), users.former(clients)
+    return health.HasUsers(tuple(user.digest(site.secrets) for user in current),
+                           tuple(user.digest(site.secrets) for user in former))
 
 
 def _after_change(site: Site, former: Sequence[Cluster]) -> Work:

@@ -333,7 +333,7 @@ class UpAndIn:
         return "every OSD with a working disk is up and in"
 
 
-def invariants(ceph: Topology, pools: Iterable[str], has_users: HasUsers) -> tuple[Invariant, ...]:
+def invariants(ceph: Topology, pools: Iterable[str], has_users: Predicate) -> tuple[Invariant, ...]:
     """What ``verify`` checks."""
     def reported(*parts: Predicate) -> FirstKnown:
         return FirstKnown(ceph.monitors, All(parts))

@@ -10,6 +10,7 @@ from typing import Annotated
 from fournines.blueprint.contribution import RbdClient
 from fournines.cluster.changes.impact import ADDED, NEEDED, SHRINKS, Case, Edit, disruptive, impossible
 from fournines.cluster.notation import USER_PATTERN, Wrong, shown
+from fournines.cluster.specs import BACKUP_USER
 from fournines.cluster.topology import STORAGE
 
 _SIZE = re.compile(r"([1-9][0-9]{0,5}) ?([GT])(?:iB)?")
@@ -64,14 +65,15 @@ class ExternalCeph:
     keyrings: str
     """A directory with one ceph.client.USER.keyring for each user."""
     users: Mapping[str, str] = field(default_factory=dict)
-    """Other names for the users glance, cinder, nova and gnocchi, without ``client.``."""
+    """Other names for the users glance, cinder, nova and gnocchi, without ``client.``. Volume backups use
+    the user cinder, unless cinder-backup has a name here."""
     pools: Mapping[str, str] = field(default_factory=dict)
     """Other names for the pools images, volumes, vms and metrics."""
 
     def __post_init__(self) -> None:
         if not (self.config.strip() and self.keyrings.strip()):
             raise Wrong("has an empty path", "write external: {config: ceph/ceph.conf, keyrings: ceph}")
-        for key, usual in _NAMED.items():
+        for key, usual in (("users", (*_NAMED["users"], BACKUP_USER)), ("pools", _NAMED["pools"])):
             for name, other in getattr(self, key).items():
                 if name not in usual:
                     raise Wrong(f"has {shown(name)} in {key}", f"write one of {', '.join(usual)}")

@@ -38,9 +38,12 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     if not _is_desired(site.cluster):
         return ()
     messaging = oslo.messaging(site, BrokerAccount("ceilometer", "api.ceilometer.broker"))
+    reader = oslo.compute_agent_reader(site.cluster)
     config = ini.oslo({"DEFAULT": {"use_stderr": True, "host": node.name, **messaging["DEFAULT"]},
+                       # An instance's metadata reach Gnocchi with Nova's notifications.
+                       **({"compute": {"fetch_extra_metadata": False}} if reader else {}),
                        "oslo_messaging_rabbit": messaging["oslo_messaging_rabbit"],
-                       "service_credentials": oslo.service_credentials(site, "ceilometer")})
+                       "service_credentials": oslo.service_credentials(site, reader or "ceilometer")})
     command = (site.release.program("ceilometer-polling"), f"--config-file={CONFIG}",
                "--polling-namespaces", "compute")
     service = {"User": "ceilometer", "Group": "ceilometer", "ExecStart": systemd.command(command)}

@@ -109,6 +109,7 @@ def _ml2(site: Site) -> ini.Document:
             "ovn_sb_connection": backends.ovn_remotes(cluster, backends.SOUTHBOUND_PORT),
             "ovsdb_probe_interval": backends.ovn_probe_ms(cluster),
             "ovn_metadata_enabled": True,
+            "mac_binding_age_threshold": 300,   # seconds; by default, a router never forgets a neighbor
             **({"enable_distributed_floating_ip": True} if ovn.distributed_floating_ips else {}),
             **oslo.ovn_tls(cluster, settings.client_identity("neutron"), "nb", "sb"),
         },
