@@ -29,6 +29,7 @@ from fournines.cluster.changes import keys
 from fournines.cluster.changes.impact import HARMLESS, Harmless
 from fournines.cluster.config.values import Config
 from fournines.cluster.json_schema.generator import json_schema
+from fournines.cluster.specs.compute_hardware import ComputeHardware
 from fournines.cluster.topology import Bmcs, DrillRules
 from fournines.cluster.wheels import WheelsSection
 from fournines.distros import DISTROS, PLATFORMS
@@ -193,11 +194,18 @@ class GroupSection(Section):
         description="Their interface for a network or provider network.")
     ceph_devices: tuple[str, ...] | None = Field(
         default=None, description="Their devices for OSDs, unless node_devices of layer ceph names the node.")
+    ceph_db_devices: tuple[str, ...] | None = Field(
+        default=None, description="Their DB devices, unless node_db_devices of layer ceph names the node.")
     swift_devices: tuple[str, ...] | None = Field(
         default=None, description="Their devices for Swift, unless its node_devices names the node.")
     config: Config = Field(
         default={}, description="Options for its nodes. They replace those of the top-level config.",
         examples=[{"nova": {"DEFAULT": {"cpu_allocation_ratio": 1.0}}}])
+    hardware: ComputeHardware | None = Field(
+        default=None, description="What they give to instances, key by key over hardware of layer compute.")
+    aggregate: bool = Field(
+        default=False, description="Its computes form the host aggregate fournines-group-NAME, with the "
+                                   "property NAME=true. A flavor selects it with group.")
 
 
 class PowerSection(Section):

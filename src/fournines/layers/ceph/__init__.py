@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import replace
 from functools import partial
 
-from fournines.blueprint.contribution import Contribution, Exchange, SecretKind, SecretNeed
+from fournines.blueprint.contribution import Contribution, Exchange, RbdClient, SecretKind, SecretNeed
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.hardware import Disk, Hardware
 from fournines.blueprint.operation import Work
 from fournines.blueprint.preconditions import precondition
+from fournines.blueprint.predicate import Either
 from fournines.cluster.changes.keys import racks_of
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import STORAGE, Cluster
@@ -56,7 +56,8 @@ def exchange(cluster: Cluster, timers: Timers) -> Exchange:
     spec = _spec(cluster)
     if problems := list(topology.problems(cluster, spec)):
         raise ClusterFileError(problems)
-    disks = {node.name: tuple(Disk(path, _LAB_DISK_MIB) for path in spec.devices_of(node.name))
+    disks = {node.name: tuple(Disk(path, _LAB_DISK_MIB)
+                              for path in (*spec.devices_of(node.name), *spec.db_devices_of(node.name)))
              for node in cluster.with_role(STORAGE)}
     return Exchange(rbd_clients=spec.clients,
                     hardware=tuple(Hardware(node, ("sd_mod",), own) for node, own in disks.items() if own))
@@ -85,7 +86,7 @@ def contribute(site: Site) -> Contribution:
     imported, pools = users.imported(ceph.monitors, clients), users.pools(clients)
     device_classes.check(spec, pools)
     has_users = health.HasUsers(tuple(user.digest(site.secrets) for user in imported))
-    usable = replace(has_users, former=tuple(user.digest(site.secrets) for user in users.former(clients)))
+    usable = Either((_usable(site, ceph, clients), _usable(site, ceph, users.without_backup_user(clients))))
     keyring = "".join(user.keyring(site.secrets, with_caps=True) for user in imported)
     joining = tuple(name for name in ceph.storage if name in site.joining)
     return Contribution(
@@ -107,6 +108,12 @@ def contribute(site: Site) -> Contribution:
         invariants=(*health.invariants(ceph, pools, usable), *checks.invariants(ceph),
                     *device_classes.invariants(ceph)),
         members=health.members(ceph), storage=(partial(checks.report, ceph),))
+
+
+def _usable(site: Site, ceph: topology.Topology, clients: Sequence[RbdClient]) -> health.HasUsers:
+    current, former = users.imported(ceph.monitors, clients), users.former(clients)
+    return health.HasUsers(tuple(user.digest(site.secrets) for user in current),
+                           tuple(user.digest(site.secrets) for user in former))
 
 
 def _after_change(site: Site, former: Sequence[Cluster]) -> Work:
@@ -139,10 +146,11 @@ def _availability(cluster: Cluster, below: Below) -> list[ModelService]:
     if _spec(cluster).external:
         return []
     ceph = topology.topology(cluster, _spec(cluster), "")
-    monitors = ModelService("the Ceph monitors", Way.MAJORITY, ceph.monitors, ceph.monitors, ("management",),
+    public = (ceph.spec.public_network,)
+    monitors = ModelService("the Ceph monitors", Way.MAJORITY, ceph.monitors, ceph.monitors, public,
                             copies=ceph.monitors)
-    return [monitors, ModelService("ceph", Way.REPLICAS, ceph.storage, (), ("management",), (monitors.name,),
-                                   access=("management", *replication(cluster)),
+    return [monitors, ModelService("ceph", Way.REPLICAS, ceph.storage, (), public, (monitors.name,),
+                                   access=(*public, *replication(cluster)),
                                    domains={name: ceph.racks.get(name, name) for name in ceph.storage})]
 
 
