@@ -18,6 +18,7 @@ from collections.abc import Callable, Iterator
 from functools import partial
 from pathlib import Path
 from typing import Any
+from urllib.parse import quote
 
 sys.path.append("/usr/lib/fournines/python")   # see shipped_library.py
 from fournines.layers.node.openstack_rest import Json, Refusal, ask, cached_login
@@ -25,6 +26,9 @@ from fournines.layers.node.openstack_rest import Json, Refusal, ask, cached_logi
 TOKEN_CACHE = Path("/run/fournines/admin.token")
 REQUEST_S, PATIENCE_S = 120.0, 420.0
 OURS = "Managed by Fournines"
+GROUP = "fournines-group-"
+# Nova then lists and validates extra specs. The other services ignore this header.
+NOVA_VERSION = {"X-OpenStack-Nova-API-Version": "2.86"}
 Api = Callable[..., Json]
 """Takes the method, the path and a body. With ``keystone=True``, the request goes to Keystone."""
 Differences = Iterator[tuple[str, Callable[[], object]]]
@@ -48,25 +52,59 @@ def volume_types(api: Api, desired: list[Json]) -> Differences:
             yield name, partial(api, "PUT", path, {"volume_type": {"name": name}})
 
 
+def _members(api: Api, ours: dict[str, Json], desired: dict[str, list[str]]) -> Differences:
+    """Of existing aggregates. Hosts leave first, because each can be in only one zone."""
+    def act(action: str, key: str, host: str) -> Callable[[], object]:
+        return partial(api, "POST", f"/os-aggregates/{ours[key]['id']}/action", {action: {"host": host}})
+
+    for key, aggregate in ours.items():
+        yield from ((f"{host} leaves {key}", act("remove_host", key, host))
+                    for host in aggregate["hosts"] if host not in desired.get(key, ()))
+    for key, aggregate in ours.items():
+        yield from ((f"{host} joins {key}", act("add_host", key, host))
+                    for host in desired.get(key, ()) if host not in aggregate["hosts"])
+
+
 def availability_zones(api: Api, desired: dict[str, list[str]]) -> Differences:
-    """A host leaves its former zone first, because it can be in only one."""
-    ours = [each for each in api("GET", "/os-aggregates")["aggregates"]
-            if each["name"] == f"fournines-{each['availability_zone']}"]
-    found = {each["availability_zone"]: each for each in ours}
-
-    def act(action: str, zone: str, host: str) -> Callable[[], object]:
-        return partial(api, "POST", f"/os-aggregates/{found[zone]['id']}/action", {action: {"host": host}})
-
-    for zone, aggregate in found.items():
-        yield from ((f"{host} leaves {zone}", act("remove_host", zone, host))
-                    for host in aggregate["hosts"] if host not in desired.get(zone, ()))
-    for zone, hosts in desired.items():
-        if zone not in found:
+    """``desired`` has the hosts of each zone."""
+    aggregates = api("GET", "/os-aggregates")["aggregates"]
+    ours = {aggregate["availability_zone"]: aggregate for aggregate in aggregates
+            if aggregate["name"] == f"fournines-{aggregate['availability_zone']}"}
+    yield from _members(api, ours, desired)
+    for zone in desired:
+        if zone not in ours:
             body = {"name": f"fournines-{zone}", "availability_zone": zone}
             yield zone, partial(api, "POST", "/os-aggregates", {"aggregate": body})
-            continue
-        yield from ((f"{host} joins {zone}", act("add_host", zone, host))
-                    for host in hosts if host not in found[zone]["hosts"])
+
+
+def host_aggregates(api: Api, desired: dict[str, list[str]]) -> Differences:
+    """``desired`` has the hosts of each group. An administrator's further properties stay."""
+    aggregates = api("GET", "/os-aggregates")["aggregates"]
+    ours = {aggregate["name"].removeprefix(GROUP): aggregate for aggregate in aggregates
+            if aggregate["name"].startswith(GROUP) and not aggregate["availability_zone"]}
+    yield from _members(api, ours, desired)
+    for group in desired:
+        if group not in ours:
+            yield group, partial(api, "POST", "/os-aggregates", {"aggregate": {"name": GROUP + group}})
+        elif ours[group]["metadata"].get(group) != "true":
+            path, body = f"/os-aggregates/{ours[group]['id']}/action", {"metadata": {group: "true"}}
+            yield f"the property of {group}", partial(api, "POST", path, {"set_metadata": body})
+
+
+def flavors(api: Api, desired: list[Json]) -> Differences:
+    """An existing flavor keeps its size, which Nova cannot change, and its further properties."""
+    query = "/flavors/detail?is_public=None"
+    listed = (page := api("GET", query))["flavors"]
+    while page.get("flavors_links"):
+        listed += (page := api("GET", f"{query}&marker={quote(listed[-1]['id'])}"))["flavors"]
+    existing = {flavor["name"].lower(): flavor for flavor in listed}   # Nova's database ignores case
+    for entry in desired:
+        name, properties = entry["flavor"]["name"], entry["extra_specs"]
+        if (flavor := existing.get(name.lower())) is None:
+            yield name, partial(api, "POST", "/flavors", {"flavor": entry["flavor"]})
+        elif properties.items() - flavor["extra_specs"].items():
+            path = f"/flavors/{quote(flavor['id'])}/os-extra_specs"
+            yield f"the properties of {name}", partial(api, "POST", path, {"extra_specs": properties})
 
 
 def _domain(api: Api, name: str) -> Json | None:
@@ -135,6 +173,7 @@ def reverse_zone_quota(api: Api, zones: int) -> Differences:
 
 
 KINDS: dict[str, Callable[[Api, Any], Differences]] = {
+    "flavors": flavors, "host aggregates": host_aggregates,
     "volume types": volume_types, "availability zones": availability_zones, "LDAP domains": ldap_domains,
     "identity provider": identity_provider, "name server pool": name_server_pool,
     "quota of reverse zones": reverse_zone_quota}
@@ -167,7 +206,7 @@ def main(command: str, kind: str) -> None:
 
         def api(method: str, path: str, body: Json | None = None, *, keystone: bool = False) -> Json:
             root = given["login"]["url"] if keystone else url
-            return ask(method, root + path, body, {"X-Auth-Token": token}, REQUEST_S)[0]
+            return ask(method, root + path, body, {"X-Auth-Token": token, **NOVA_VERSION}, REQUEST_S)[0]
 
         differences = partial(KINDS[kind], api, given["wanted"])
         if command == "create":

@@ -12,13 +12,13 @@ from fournines.artifacts import ini
 from fournines.blueprint.contribution import SecretKind, SecretNeed
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.requests import Run
-from fournines.blueprint.steps import start_of
+from fournines.blueprint.steps import restart_of, start_of
 from fournines.cluster.config.names import DEFAULT_FILTERS
 from fournines.cluster.specs.compute_hardware import pci_aliases, scheduler_filters
 from fournines.cluster.topology import COMPUTE, Cluster, Node
 from fournines.layers import backends, oslo, service_registry
 from fournines.layers.api import settings, units, uwsgi
-from fournines.layers.api.services import work
+from fournines.layers.api.services import flavors, work
 from fournines.layers.api.services.service import (
     ApiRecords,
     ApiService,
@@ -140,6 +140,19 @@ def _zones(site: Site) -> tuple[ApiRecords, ...]:
                        (start_of("compute", "nova-compute.service"),), trailing=True),) if hosts else ()
 
 
+def _aggregates(site: Site) -> tuple[ApiRecords, ...]:
+    hosts = {group: site.cluster.computes_in(group) for group in site.cluster.aggregates}
+    return (ApiRecords("host aggregates", hosts, "flavors can select a group of computes",
+                       (start_of("compute", "nova-compute.service"),), trailing=True),) if hosts else ()
+
+
+def _records(site: Site) -> tuple[ApiRecords, ...]:
+    """An API that restarts would not answer, so the steps wait for that."""
+    after_restart = (replace(records, needs=(*records.needs, restart_of("api", UNIT)))
+                     for records in (*_aggregates(site), *flavors.records(site.cluster)))
+    return (*_zones(site), *after_restart)
+
+
 _SYNC, _CELL_REVISIONS = _as_nova("nova-manage", "db", "sync"), "db/main/migrations/versions"
 _MICROVERSION = {"OpenStack-API-Version": "compute 2.53"}
 
@@ -148,7 +161,7 @@ SERVICE = ApiService(
     hosts=Registry("api.former hosts in nova", "/v2.1/os-services", "services", ("host",)), wsgi=API_WSGI,
     needs_layers=("compute", "messaging"), needs_services=("glance", "neutron", "placement"),
     companions=(CONDUCTOR_UNIT, SCHEDULER_UNIT, METADATA_UNIT, CONSOLE_UNIT, SPICE_UNIT),
-    adapt=_with_chosen_consoles, records=_zones,
+    adapt=_with_chosen_consoles, records=_records,
     frontends=(Frontend("nova-metadata", METADATA_UNIT, backends.METADATA_PORT, "/", wsgi=METADATA_WSGI),
                Frontend("nova-console", CONSOLE_UNIT, backends.CONSOLE_PORT, public=True,
                         page=backends.CONSOLE_PAGE),
