@@ -310,6 +310,20 @@ class SendWheels(Request):
 
 
 @dataclass(frozen=True, slots=True)
+class SendFile(Request):
+    """Copy a file of any size from the operator's machine to numbered pieces in ``directory``.
+
+    The agent never gets it. The engine sends each piece as a ``WriteFile``."""
+
+    verb: ClassVar[str] = "send_file"
+    source: str
+    directory: str
+
+    def describe(self) -> str:
+        return f"send {self.source}"
+
+
+@dataclass(frozen=True, slots=True)
 class Failed:
     """The reply to a request that failed on the node."""
 

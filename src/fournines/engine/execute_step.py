@@ -15,6 +15,7 @@ from fournines.blueprint.requests import (
     InstallPackages,
     MakeDirectory,
     Request,
+    SendFile,
     SendWheels,
     Unit,
     WriteFile,
@@ -198,6 +199,9 @@ class Acting:
             elif isinstance(send := batch[0], SendWheels):
                 for wheel in send.wheels:   # one at a time, because each is held in memory
                     await self._run(name, (await asyncio.to_thread(wheels.as_file, wheel, send.directory),))
+            elif isinstance(send, SendFile):
+                for piece in _pieces(send):
+                    await self._run(name, (piece,))
             else:
                 await _send(self._nodes[name], batch)
 
@@ -287,6 +291,16 @@ async def _send(node: Node, batch: Sequence[Request]) -> None:
     for request, reply in zip(batch, replies, strict=True):
         if isinstance(reply, Failed):
             raise RequestFailed(node.name, f"{request.describe()}: {reply.reason}")
+
+
+def _pieces(send: SendFile) -> Iterator[WriteFile]:
+    try:
+        with open(send.source, "rb") as file:
+            for number, content in enumerate(iter(partial(file.read, _BATCH_BYTES), b"")):
+                yield WriteFile(f"{send.directory}/{number:08}", content, 0o600)
+    except OSError as problem:
+        raise FourninesError(f"{send.source}: {problem.strerror}",
+                             hint="copy the file there, or correct its path in the cluster file") from None
 
 
 def _batches(requests: Sequence[Request]) -> Iterator[list[Request]]:

@@ -117,7 +117,8 @@ def _layers(outline: Outline, deployment: Deployment, services: list[str], direc
               distributed_floating_ips=deployment.distributed_floating_ips,
               external_instances=deployment.external_instances)
     layer("api", "the OpenStack services", services=services, region=deployment.region,
-          workers=_number(deployment.workers), notifications="ceilometer" in services)
+          workers=_number(deployment.workers), notifications="ceilometer" in services,
+          standard_flavors="nova" in services)
     if "cinder" in services and deployment.volume_backups:
         outline.put(("layers", "api", "volume_backups"), {}, "in Ceph's pool backups")
     if "designate" in services and (deployment.name_servers or not deployment.has_public_name):

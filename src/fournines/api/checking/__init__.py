@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -19,7 +20,8 @@ def check(opened: Opened) -> list[Finding]:
     warnings = opened.warnings
     warned = {each.where for each in warnings}
     return [*warnings, *(each for each in (*_replaced_options(opened), *_shared_ports(opened),
-                                           *_lost_wheels(opened)) if each.where not in warned)]
+                                           *_lost_wheels(opened), *_lost_images(opened))
+                         if each.where not in warned)]
 
 
 def open_advisories(opened: Opened) -> str:
@@ -62,6 +64,14 @@ def _lost_wheels(opened: Opened) -> Iterator[Finding]:
     for pin in filter(is_lost, opened.cluster.wheels.pins):
         yield Finding(Severity.WARNING, f"{pin.file} does not exist, so it cannot be installed on a node",
                       "copy the file there, or correct the path", where=f"wheels.pins.{pin.name}")
+
+
+def _lost_images(opened: Opened) -> Iterator[Finding]:
+    """A warning, because only the apply that creates an image needs its file."""
+    for name, image in getattr(opened.cluster.layers.get("api"), "images", {}).items():
+        if image.path and not os.path.isfile(Path(opened.cluster.folder, image.path)):
+            yield Finding(Severity.WARNING, f"{image.path} is no file, so image {name} cannot be created",
+                          "copy the file there, or correct the path", where=f"layers.api.images.{name}.path")
 
 
 def _shared_ports(opened: Opened) -> Iterator[Finding]:

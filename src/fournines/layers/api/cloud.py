@@ -19,7 +19,7 @@ from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.steps import Gate, On, Step, restart_of
 from fournines.cluster.topology import Node
 from fournines.layers import backends
-from fournines.layers.api import records
+from fournines.layers.api import records, settings
 from fournines.layers.api.services import chosen, keystone, neutron
 from fournines.layers.api.services.service import ApiService, Registry
 from fournines.layers.layer import Site
@@ -40,7 +40,7 @@ def registries(site: Site) -> Iterator[tuple[ApiService, Registry]]:
 
 def files(site: Site) -> tuple[NodeFile, ...]:
     """The script, for clusters that use it."""
-    return (script("api", SCRIPT),) if any(registries(site)) else ()
+    return (script("api", SCRIPT),) if any(registries(site)) or settings.spec_of(site.cluster).images else ()
 
 
 def login(site: Site, node: Node) -> dict[str, JsonValue]:
