@@ -9,6 +9,7 @@ from fournines.layers.api.housekeeping import (
     api_records,
     name_servers,
     outside_servers,
+    public_images,
     purge,
     scratch_room,
     tenant_work,
@@ -21,7 +22,7 @@ from fournines.layers.layer import Site
 def added(site: Site, part: Contribution) -> Contribution:
     """The layer's contribution with that of each module here."""
     for module in (purge, unused_units, name_servers, api_records, tenant_work, watchdog, pauses,
-                   scratch_room, outside_servers):
+                   scratch_room, outside_servers, public_images):
         more = module.contribute(site)
         part = replace(
             part, files={node: (*files, *more.files.get(node, ())) for node, files in part.files.items()},
