@@ -64,8 +64,9 @@ def test_a_new_file_has_quotas(tmp_path, example):
 
 @pytest.mark.parametrize("line", ["quotas: {records: 2000000000}", "scratch: {size_gib: 0}"])
 def test_an_impossible_limit_is_refused(tmp_path, line):
-    with pytest.raises(ClusterFileError, match=r"has (records|size_gib)"):
+    with pytest.raises(ClusterFileError) as refusal:
         everything(tmp_path, line)
+    assert re.search("has (records|size_gib)", refusal.value.findings[0].summary)
 
 
 @pytest.mark.parametrize(("unit", "config", "option"), [

@@ -81,7 +81,6 @@ class Firewall:
 @dataclass(frozen=True, slots=True)
 class Host:
     hosts: Mapping[str, IPv4Address] = field(default_factory=dict)
-    log_server: str = ""
 
 
 @dataclass(frozen=True, slots=True)

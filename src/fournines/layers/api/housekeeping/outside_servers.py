@@ -63,8 +63,8 @@ def _servers(cluster: Cluster) -> Iterator[Replies]:
 
 def _resolvers(cluster: Cluster) -> Iterator[Replies]:
     """The cluster's own names are in /etc/hosts, so only those of outside servers need DNS."""
-    urls = (*(server.url for server in _servers(cluster)), cluster.specs.host.log_server)
-    for host in (*(urlsplit(url).hostname for url in urls), *settings.spec_of(cluster).web_download_hosts):
+    hosts = [urlsplit(server.url).hostname for server in _servers(cluster)]
+    for host in (*hosts, *settings.spec_of(cluster).web_download_hosts):
         if host and not host.replace(".", "").isdigit():
             yield Replies(f"every DNS resolver for {host}", f"dns://{host}")
 
