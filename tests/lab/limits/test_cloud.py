@@ -9,7 +9,7 @@ from contextlib import suppress
 import pytest
 
 from fournines.errors import CommandFailed
-from fournines.layers.api import scratch
+from fournines.layers.api.services import scratch
 from fournines.layers.api.specs.limits import Quotas
 from lab.cloud_work.tenant import CONTROLLERS, PATIENCE_S
 from lab.conftest import eventually, on

@@ -16,7 +16,7 @@ from fournines.blueprint.snapshot import Snapshot
 from fournines.errors import ClusterFileError
 from fournines.layers.api import procedures, settings
 from fournines.layers.api.housekeeping import scratch_room
-from fournines.layers.api.node import swift_default_quota
+from fournines.layers.swift.node import swift_default_quota
 
 from .optional import EXAMPLE, content, options
 
@@ -83,7 +83,7 @@ def test_copies_go_to_the_file_system_that_the_unit_mounts(limited, unit, config
 def test_scratch_space_is_bounded_and_survives_a_restart(tmp_path, medium):
     if os.geteuid() or not Path("/dev/loop-control").exists():
         pytest.skip("needs root and loop devices")
-    mount = f"sh {Path(swift_default_quota.__file__).with_name('mount_scratch')} $PWD/space nobody"
+    mount = f"sh {Path(settings.__file__).parent / 'node/mount_scratch'} $PWD/space nobody"
     steps = (f"{mount} 16M {medium}; head -c 20M /dev/zero >space/copy || echo full; {mount} 16M {medium}; "
              f"ls space/copy; {mount} 32M {medium}; head -c 20M /dev/zero >space/next; stat -c %U space")
     done = subprocess.run(["unshare", "--mount", "sh", "-ec", steps], cwd=tmp_path, capture_output=True,

@@ -24,12 +24,11 @@ from fournines.layers.api import (
     procedures,
     records,
     rules,
-    scratch,
     settings,
     stray_keys,
     upload_room,
 )
-from fournines.layers.api.services import chosen
+from fournines.layers.api.services import chosen, scratch
 from fournines.layers.api.services.logins import openid
 from fournines.layers.api.services.service import ApiService
 from fournines.layers.api.spec import ApiSpec

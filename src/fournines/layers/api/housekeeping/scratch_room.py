@@ -8,8 +8,8 @@ from fournines.blueprint.predicate import Answers, Fact, OnEvery, Test
 from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe
 from fournines.findings import Severity
-from fournines.layers.api import scratch, settings, upload_room
-from fournines.layers.api.services import chosen
+from fournines.layers.api import settings, upload_room
+from fournines.layers.api.services import chosen, scratch
 from fournines.layers.layer import Site
 
 ROOM, LOOP_DEVICES = "api.largest safe scratch in GiB", "api.loop devices"

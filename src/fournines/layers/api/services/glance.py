@@ -15,8 +15,8 @@ from fournines.blueprint.requests import Run
 from fournines.cluster.topology import Cluster, Node
 from fournines.distros import Patch
 from fournines.layers import oslo
-from fournines.layers.api import scratch, settings, units, uwsgi
-from fournines.layers.api.services import work
+from fournines.layers.api import settings, units, uwsgi
+from fournines.layers.api.services import scratch, work
 from fournines.layers.api.services.service import ApiService, Database, Endpoint
 from fournines.layers.api.services.work import others
 from fournines.layers.layer import Site

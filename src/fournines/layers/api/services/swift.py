@@ -28,7 +28,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     """The configuration and unit of both daemons."""
     has_quota = settings.quotas(site.cluster).object_gib > 0
     return (
-        *((script("api", f"{FILTERS}/swift_default_quota.py", 0o644),) if has_quota else ()),
+        *((script("swift", f"{FILTERS}/swift_default_quota.py", 0o644),) if has_quota else ()),
         NodeFile(CONFIG, ini.emit(_proxy(site, node)).encode(), 0o640, "root", "swift", secret=True),
         NodeFile(EXPIRER_CONFIG, ini.emit(_expirer(site)).encode()),
         units.unit_file(site, UNIT, "swift", "OpenStack Object Storage proxy",

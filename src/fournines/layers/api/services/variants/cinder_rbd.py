@@ -15,8 +15,8 @@ from fournines.blueprint.files import NodeFile
 from fournines.blueprint.predicate import Fact, OnAny, Test
 from fournines.cluster.topology import Cluster, Node
 from fournines.layers import backends, oslo
-from fournines.layers.api import scratch, settings, units, uwsgi
-from fournines.layers.api.services import cinder, work
+from fournines.layers.api import settings, units, uwsgi
+from fournines.layers.api.services import cinder, scratch, work
 from fournines.layers.api.services.service import ApiService, Registry
 from fournines.layers.api.services.variants import cinder_backends, cinder_user_id
 from fournines.layers.api.services.work import cinder as cinder_work
