@@ -28,9 +28,11 @@ from fournines.layers.api import (
     stray_keys,
     upload_room,
 )
-from fournines.layers.api.services import chosen
+from fournines.layers.api.services import chosen, scratch
+from fournines.layers.api.services.logins import openid
 from fournines.layers.api.services.service import ApiService
 from fournines.layers.api.spec import ApiSpec
+from fournines.layers.backends import METADATA_PORT
 from fournines.layers.layer import Layer, Site
 from fournines.layers.lifecycle import Lifecycle
 from fournines.layers.resource_agents import shipped
@@ -47,7 +49,8 @@ def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
         broker_accounts=tuple(service.broker_account for service in services if service.uses_broker),
         secrets=(*(need for service in services for need in service.needs), *records.SECRETS,
                  *settings.token_cache_secrets(cluster)),
-        rbd_clients=tuple(replace(service.rbd, nodes=members) for service in services if service.rbd))
+        rbd_clients=tuple(replace(client, nodes=members) for service in services
+                          for client in (service.rbd, *service.further_rbd) if client))
     if settings.is_active_passive(cluster):
         return replace(asked, service_resources=active_passive.resources(cluster, timers),
                        before_service_resources=(active_passive.DISABLE, *procedures.before_start(cluster)))
@@ -56,20 +59,25 @@ def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
 
 
 def _listeners(cluster: Cluster, service: ApiService, members: tuple[str, ...]) -> Iterator[Listener]:
-    vip = cluster.service_vip.name
+    vip, ldap_domains = cluster.service_vip.name, tuple(settings.spec_of(cluster).ldap_domains)
     yield Listener(service.name, vip, service.port, "api", members, check_path=service.check_path,
                    unit=service.unit, repeatable_post=service.repeatable_post, agent_port=agent_check.PORT,
                    at_once=service.wsgi.at_once(cluster) if service.wsgi else 0, public=True,
-                   website=service.website)
+                   website=service.website,
+                   ldap_domains=ldap_domains if service.port == settings.IDENTITY_PORT else ())
     for each in service.frontends:
         yield Listener(each.name, vip, each.port, "api", members, check_path=each.check_path, unit=each.unit,
-                       at_once=each.wsgi.at_once(cluster) if each.wsgi else 0, public=each.public)
+                       at_once=each.wsgi.at_once(cluster) if each.wsgi else 0, public=each.public,
+                       client_header="X-Instance-ID" if each.port == METADATA_PORT else "",
+                       calls_outside=each.port == openid.PORT)
 
 
 def _contribute(site: Site) -> Contribution:
     services = chosen(site.cluster)
     packages = tuple(dict.fromkeys((*(name for service in services for name in service.packages),
                                     *site.release.packages["api"], *site.distribution.packages.wsgi_server)))
+    if scratch.is_on_disk(site.cluster):
+        packages += site.distribution.packages.ext4
     directories = tuple(item for service in services for item in service.directories)
     is_active_passive = settings.is_active_passive(site.cluster)
     agents = shipped(service.agent for service in services) if is_active_passive else ()
@@ -78,7 +86,7 @@ def _contribute(site: Site) -> Contribution:
         packages=dict.fromkeys(site.controllers, packages),
         directories=dict.fromkeys(site.controllers, directories),
         files={node.name: (script("api", records.SCRIPT), *library("openstack_rest"), *cloud.files(site),
-                           *keys, *agents,
+                           *keys, *agents, *scratch.files(site.cluster),
                            *(() if is_active_passive else agent_check.files(site, node)),
                            *(item for service in services
                              for item in (*service.files(site, node), *service.manage_files(site))),
