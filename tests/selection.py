@@ -29,7 +29,8 @@ REAL_TIME = {
       for name in ("runner", "runner_faults", "no_fault", "runner_second_faults", "runner_several",
                    "runner_instance", "runner_jobs", "runner_bmc", "series_runner")),
     *(f"layers/loadbalancer/test_{name}.py"
-      for name in ("failing", "handover", "much_to_do", "one_member", "one_owner", "sent_again", "tls")),
+      for name in ("failing", "handover", "much_to_do", "one_member", "one_owner", "sent_again", "tls",
+                   "slow_servers")),
 }
 assert all((LAB.parent / name).exists() for name in REAL_TIME), "REAL_TIME names a file that does not exist"
 

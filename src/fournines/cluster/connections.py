@@ -13,6 +13,7 @@ _LEAST = {"database": 2000, "loadbalancer": 4000, "cache": 4096}
 # Nova has four programs and three databases. Their pools for memcached and the broker are of similar size.
 _CONNECTIONS, _NOVA_CONNECTIONS = 10, 40
 _COMPUTE_CONNECTIONS = 8   # to the broker: nova-compute's listeners and senders, and Ceilometer's agent
+_LOCAL_SQL_CONNECTIONS = 20   # the health endpoint, backups, state transfers and the operator
 _GRAIN = 1000              # so that one more node or service seldom restarts anything
 
 
@@ -36,3 +37,9 @@ def derived(cluster: Cluster, layer: str) -> int:
 def limit(cluster: Cluster, layer: str) -> int:
     """The limit in the cluster file, or else the derived one."""
     return getattr(cluster.layers.get(layer), KEYS[layer], 0) or derived(cluster, layer)
+
+
+def sql_clients(cluster: Cluster) -> int:
+    """How many HAProxy admits. A full MariaDB would refuse its own health endpoint too."""
+    database = limit(cluster, "database")
+    return min(limit(cluster, "loadbalancer"), database - min(_LOCAL_SQL_CONNECTIONS, database // 10))

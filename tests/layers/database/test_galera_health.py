@@ -49,6 +49,12 @@ def test_a_stale_result_fails_the_check() -> None:
     assert reason == "mariadbd has not answered for 0.7 s"
 
 
+def test_only_a_member_that_last_served_is_merely_late() -> None:
+    assert galera_health.is_only_late(Observation(0.0, SYNCED, unproven=2), SETTINGS)
+    assert not galera_health.is_only_late(Observation(0.0, SYNCED | {"wsrep_ready": "OFF"}), SETTINGS)
+    assert not galera_health.is_only_late(Observation(0.0, {}, "mariadbd does not answer"), SETTINGS)
+
+
 class Steps:
     """A connection whose answers come at times that the test sets; ``heard`` is what the group answers."""
 

@@ -15,7 +15,7 @@ import pytest
 
 from fournines.layers.loadbalancer import haproxy_config
 
-ONE_MEMBER = Path(haproxy_config.__file__).with_name("node") / Path(haproxy_config.ONE_MEMBER_SCRIPT).name
+SCRIPTS = Path(haproxy_config.__file__).with_name("node")
 needed = pytest.mark.skipif(not shutil.which("haproxy") or os.getuid() != 0,
                             reason="needs haproxy, and root for a network namespace")
 
@@ -37,8 +37,8 @@ def staged(text: str) -> str:
 
 
 def loading(text: str) -> str:
-    """The configuration with the Lua script's path in the source tree."""
-    return text.replace(haproxy_config.ONE_MEMBER_SCRIPT, str(ONE_MEMBER))
+    """The configuration with the Lua scripts' paths in the source tree."""
+    return text.replace("lua-load /usr/lib/fournines", f"lua-load {SCRIPTS}")
 
 
 def moved(text: str) -> str:

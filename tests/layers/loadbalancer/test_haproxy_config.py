@@ -155,6 +155,10 @@ def test_the_database_is_checked_on_its_health_port(site: Site) -> None:
     assert ("http-check", "expect", "status", "200") in lines
 
 
+def test_sql_clients_leave_mariadb_room_for_its_health_endpoint(site: Site) -> None:
+    assert ("maxconn", "1980") in lines_of(site, "listen", "database")
+
+
 def test_the_broker_check_expects_an_amqp_response(site: Site) -> None:
     lines = lines_of(site, "backend", "messaging_checks")
     checks = options(lines, "tcp-check")

@@ -66,7 +66,7 @@ def _node_gone(fault: str, timers: Timers) -> tuple[Chain, ...]:
             commits, Branch(writer), Branch(standing), Branch((waits.probed(timers),)))),
         Chain(fault, SQL_NEW, "database", (commits, Branch(writer), Branch(vip_moves))),
         Chain(fault, API, "api", (
-            Branch((*vip_moves, waits.connect_in_vain(timers)), certain=True),
+            Branch((*vip_moves, waits.handshake_in_vain(timers)), certain=True),
             # A read does not wait for the group, see api.settings.database.
             Branch(writer), Branch(cache), Branch(waits.given_up(timers)),
             Branch(standing)), ACTIVE_ACTIVE),   # the last is a cache lookup

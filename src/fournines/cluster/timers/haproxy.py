@@ -48,7 +48,7 @@ DEFINITIONS: tuple[Definition, ...] = (
               "Checks occupy the API's own workers. More frequent ones pile up while it starts. The "
               "ceiling is 2 s, or 4 s from a target of 30 s on, which halves their load.",
               "A hung API accepts connections and never responds. Detecting that takes fall x check, which "
-              "is also how long a busy API may take."),
+              "is also how long a busy API may take while another is fast."),
     *_checked("database", (3 / 50, 0.3), (1 / 10, 0.3),
               "The health endpoint keeps its SQL connection open, so a check is cheap.",
               "The health endpoint responds in milliseconds. A busy node gets a hundred times that."),
@@ -68,6 +68,14 @@ DEFINITIONS: tuple[Definition, ...] = (
           source=f"HAProxy 2.6 configuration manual, 4.2 timeout connect; {_GUIDE}",
           because="A request to a silent server waits this long before another server is tried, up to "
                   "haproxy.retries times."),
+    Fixed("haproxy.api.handshake", 0.5, grain=0.01, least=0.01,
+          source="HAProxy 2.6 configuration manual, 4.2 timeout connect",
+          because="Replaces a shorter haproxy.connect where an API is reached over TLS. A busy node's kernel "
+                  "accepts at once, but a handshake needs CPU time on both nodes."),
+    Share("haproxy.api.slowstart", 1, at_least=5.0, at_most=20.0,
+          source="HAProxy 2.6 configuration manual, 5.2 slowstart",
+          because="A returning API has cold caches and no pooled connections, and leastconn would send it "
+                  "every waiting request."),
     Fixed("haproxy.queue", 600,
           source=f"HAProxy 2.6 configuration manual, 4.2 timeout queue; {_GUIDE}",
           because="A burst of requests is not a failure. They wait for a free server as long as a response "

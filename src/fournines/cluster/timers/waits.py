@@ -139,6 +139,12 @@ def connect_in_vain(timers: Timers) -> Term:
                 timers.seconds("haproxy.connect"))
 
 
+def handshake_in_vain(timers: Timers) -> Term:
+    """The same for an API, which may be reached over TLS."""
+    names = ("haproxy.connect", "haproxy.api.handshake")
+    return Term("a connect to the silent member times out", names, 0.0, max(map(timers.seconds, names)))
+
+
 def token_asked_again(timers: Timers) -> Term:
     """A token validation that gets no response. It is in no chain, because it delays only that request."""
     return Term("a service gives up its request to Keystone", ("oslo.auth.http_timeout",), 0.0,

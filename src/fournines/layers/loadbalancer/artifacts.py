@@ -52,7 +52,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
         NodeFile(KEEPALIVED, keepalived_text(site, node).encode()),
         NodeFile(KEEPALIVED_DROP_IN, systemd.emit(_keepalived_drop_in(site, node)).encode()),
         *(script("loadbalancer", path) for path in scripts),
-        script("loadbalancer", haproxy_config.ONE_MEMBER_SCRIPT, 0o644),
+        *(script("loadbalancer", path, 0o644) for path in haproxy_config.LUA_SCRIPTS),
     )
 
 

@@ -26,6 +26,7 @@ from fournines.layers.shipped_library import script
 PEERS_PORT = 10000
 SOCKET = "/run/haproxy/admin.sock"
 ONE_MEMBER_SCRIPT = "/usr/lib/fournines/one_member.lua"
+LUA_SCRIPTS = (ONE_MEMBER_SCRIPT, "/usr/lib/fournines/slow_servers.lua")
 _PEERS = "controllers"
 _CACHE_REQUEST, _CACHE_RESPONSE = b"version\r\n".hex(), "^VERSION "
 _AMQP_HEADER, _AMQP_ANSWER = "414d515000000901", "^0100"   # "AMQP" 0 0 9 1; a method frame: Connection.Start
@@ -42,7 +43,7 @@ def document(site: Site, node: Node) -> haproxy.Document:
 
 
 def digest(site: Site, node: Node) -> str:
-    """A hash of the rest of the configuration and of the Lua script.
+    """A hash of the rest of the configuration and of the Lua scripts.
 
     HAProxy reports it as its description (``show info``). After a failed reload it still reports the old one.
     """
@@ -51,7 +52,7 @@ def digest(site: Site, node: Node) -> str:
 
 @lru_cache(maxsize=1)
 def _digests(site: Site) -> Mapping[str, str]:
-    loaded = script("loadbalancer", ONE_MEMBER_SCRIPT).content
+    loaded = b"".join(script("loadbalancer", path).content for path in LUA_SCRIPTS)
     texts = {node.name: haproxy.emit(_document(site, node, ())) for node in site.cluster.controllers}
     return {name: hashlib.sha256(text.encode() + loaded).hexdigest()[:16] for name, text in texts.items()}
 
@@ -78,7 +79,7 @@ def _global(site: Site, node: Node) -> Iterator[Line]:
     yield ("stats", "socket", SOCKET, "user", "haproxy", "group", "haproxy", "mode", "660",
            "level", "operator")
     yield from tls_config.global_lines(site)
-    yield ("lua-load", ONE_MEMBER_SCRIPT)
+    yield from _lua(site)
     yield ("localpeer", node.name)
     # Two descriptors per connection, with every frontend full. A full process would not accept Keepalived's
     # check either, so the VIP would move to the next node and fill that too. A global maxconn would keep
@@ -90,6 +91,16 @@ def _global(site: Site, node: Node) -> Iterator[Line]:
     yield ("hard-stop-after", f"{_OLD_WORKERS_END_S}s")
     # Keep the checks of HAProxies that started together from arriving together.
     yield ("spread-checks", 5)
+
+
+def _lua(site: Site) -> Iterator[Line]:
+    """The scripts' settings are in the environment, because HAProxy 2.6 passes them no arguments."""
+    checks = []
+    for listener in site.exchange.listeners:
+        fastinter_ms = site.timers.ms(f"haproxy.{listener.kind}.fastinter")
+        checks.append(f"{checked_by(site, listener)}:{listener.kind}:{fastinter_ms}")
+    yield ("setenv", "FOURNINES_CHECKS", ",".join(checks) or "none")
+    yield from (("lua-load", path) for path in LUA_SCRIPTS)
 
 
 def _connections(site: Site) -> int:
@@ -141,7 +152,10 @@ def _listener(site: Site, listener: Listener, node: Node) -> Iterator[Line]:
         # Without a filter, shutdown-sessions closes only the server side of a session that is still
         # connecting. Its client would wait for the database's greeting until its own timeout.
         yield ("filter", "trace", "quiet")
+    if listener.kind == "database":
+        yield ("maxconn", connections.sql_clients(site.cluster))
     yield from tls_config.http_lines(site, listener)
+    yield from tls_config.connect_timeout(site, listener)
     yield from _spread(site, listener)
     if listener.agent_port:
         # If no server passes its synthetic check, the fault is in something that all depend on, and refusing
@@ -152,7 +166,8 @@ def _listener(site: Site, listener: Listener, node: Node) -> Iterator[Line]:
     tracks = checked_by(site, listener) != listener.name
     yield from () if tracks else _check(timers, listener)
     checks = () if tracks else _check_options(timers, listener)
-    yield ("default-server", *checks, *_maxconn(listener), *_on_failure(timers))
+    yield ("default-server", *checks, *_maxconn(listener), *_slowstart(timers, listener),
+           *_on_failure(timers))
     for number, name in enumerate(listener.members):
         spare = ("backup",) if listener.spread is Spread.ONE_ACTIVE and number else ()
         track = ("track", f"{checked_by(site, listener)}/{name}") if tracks else ()
@@ -174,6 +189,7 @@ def _checking_backend(site: Site, listener: Listener, node: Node) -> Iterator[Li
 def _members_running(site: Site, listener: Listener, node: Node) -> Iterator[Line]:
     """The same servers, which track the listener's health checks but ignore its agent-check weights."""
     yield _RETRY_ON
+    yield from tls_config.connect_timeout(site, listener)
     yield from _abort_on_close(listener)
     yield from _spread(site, listener)
     yield ("default-server", *_maxconn(listener), *_on_failure(site.timers))
@@ -274,6 +290,11 @@ def _agent_check(timers: Timers, listener: Listener) -> Line:
 def _maxconn(listener: Listener) -> Line:
     """5.2 maxconn: in HTTP mode it limits requests. Health checks do not count."""
     return ("maxconn", listener.at_once) if listener.at_once else ()
+
+
+def _slowstart(timers: Timers, listener: Listener) -> Line:
+    """5.2 slowstart: the weight and ``maxconn`` of a server that was down grow over this time."""
+    return ("slowstart", _ms(timers, "haproxy.api.slowstart")) if listener.mode == "http" else ()
 
 
 def _on_failure(timers: Timers) -> Line:

@@ -117,6 +117,13 @@ def http_lines(site: Site, listener: Listener) -> Iterator[Line]:
         yield ("option", "idle-close-on-response")
 
 
+def connect_timeout(site: Site, listener: Listener) -> Iterator[Line]:
+    """``timeout connect`` includes the handshake with the other controller's HAProxy."""
+    if _back_stage(site, listener) >= Stage.USE:
+        timeout_ms = max(site.timers.ms("haproxy.connect"), site.timers.ms("haproxy.api.handshake"))
+        yield ("timeout", "connect", f"{timeout_ms}ms")
+
+
 def server(site: Site, listener: Listener, node: Node, member: Node) -> Line:
     """The address and TLS options with which the HAProxy on ``node`` reaches ``member``."""
     if _back_stage(site, listener) < Stage.USE or member.name == node.name:
@@ -165,6 +172,8 @@ def _local(site: Site, listener: Listener, node: Node, options: Line) -> Iterato
     yield ("no", "log")
     yield _tunnel_timeout(site, "client")
     yield _tunnel_timeout(site, "server")
+    # A local connect is late only if the node is busy, which must not mark the API down.
+    yield ("timeout", "connect", f"{site.timers.ms('haproxy.queue')}ms")
     yield ("tcp-request", "connection", "reject", "if", "{", f"nbsrv({name})", "eq", 0, "}")
     yield ("server", node.name, f"{node.management}:{listener.port}", "check",
            "inter", f"{site.timers.ms(f'{kind}.inter')}ms", "fall", 1, "rise", 1,

@@ -16,7 +16,7 @@ import sys
 import threading
 import time
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from http.server import BaseHTTPRequestHandler
 from pathlib import Path
 from socketserver import TCPServer, ThreadingMixIn
@@ -26,6 +26,7 @@ SETTINGS = "/etc/fournines/galera.json"
 WAITING, JOINING = "/run/fournines/galera/waiting.json", "/run/fournines/galera/joining"
 DRAINED = Path("/var/lib/fournines/drained")
 SYNCED, DONOR = "4", "2"
+LATE = "Late"    # as the reason phrase of a 503, it lets HAProxy compare this member with its peers
 SELF_TESTS = 2   # the first may succeed through the view change that evicts this member
 
 
@@ -85,6 +86,11 @@ def verdict(seen: Observation, now: float, settings: Settings) -> tuple[bool, st
     if seen.unproven:
         return False, "mariadbd was silent, and the group has not yet confirmed its membership"
     return True, f"{status.get('wsrep_local_state_comment')}, cluster of {status.get('wsrep_cluster_size')}"
+
+
+def is_only_late(seen: Observation, settings: Settings) -> bool:
+    """Whether nothing but its silence speaks against the member. Pure."""
+    return verdict(replace(seen, unproven=0), seen.at, settings)[0]
 
 
 class Connection(Protocol):
@@ -213,16 +219,17 @@ def handler(observer: Observer, settings: Settings) -> type[BaseHTTPRequestHandl
                 self._answer(503, "text/plain; charset=utf-8", "this node is drained\n")
             elif self.path == "/":
                 serving, reason = verdict(seen, now, settings)
-                self._answer(200 if serving else 503, "text/plain; charset=utf-8", reason + "\n")
+                phrase = LATE if not serving and is_only_late(seen, settings) else None
+                self._answer(200 if serving else 503, "text/plain; charset=utf-8", reason + "\n", phrase)
             else:
                 self._answer(404, "text/plain; charset=utf-8", "use / or /state\n")
 
         do_HEAD = do_GET
         do_OPTIONS = do_GET  # HAProxy's default check method
 
-        def _answer(self, code: int, kind: str, body: str) -> None:
+        def _answer(self, code: int, kind: str, body: str, phrase: str | None = None) -> None:
             content = body.encode()
-            self.send_response(code)
+            self.send_response(code, phrase)
             self.send_header("Content-Type", kind)
             self.send_header("Content-Length", str(len(content)))
             self.end_headers()
