@@ -60,6 +60,12 @@ class Listener:
     website: bool = False
     """Whether it is for browsers. The VIPs then serve it on ports 80 and 443, and only the members on
     ``port``."""
+    client_header: str = ""
+    """The header that tells clients apart, where all requests come through our own proxies."""
+    ldap_domains: tuple[str, ...] = ()
+    """The domains for whose users ``repeatable_post``, a login, waits for a directory."""
+    calls_outside: bool = False
+    """Whether requests wait for a server outside the cluster, so that a retry would only wait again."""
 
 
 @dataclass(frozen=True, slots=True)
