@@ -34,6 +34,7 @@ class Player(BaseHTTPRequestHandler):
 
 def listen(address: str, port: int, what: type[Player]) -> ThreadingHTTPServer:
     server = ThreadingHTTPServer((address, port), what)
+    server.socket.listen(100)
     server.daemon_threads = True
     threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
     return server

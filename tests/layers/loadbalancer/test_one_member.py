@@ -19,6 +19,7 @@ def test_sessions_follow_the_choice_that_another_load_balancer_made(example_site
                    for name in ("ctl1", "ctl2"))
     other = tmp_path / "other.cfg"
     other.write_text(real_haproxy.staged(there).replace("127.42.0.101", "127.42.0.102")
+                     .replace("@fournines", "@other")
                      .replace("server ctl3 127.42.0.13:", "server ctl3 127.42.0.99:"))
     told = real_haproxy.play(SCENE, here, tmp_path, other)
     assert told == {"first": "127.42.0.13", "other": "127.42.0.12", "second": "127.42.0.12",

@@ -80,6 +80,8 @@ DEFINITIONS: tuple[Definition, ...] = (
           source=f"HAProxy 2.6 configuration manual, 4.2 timeout queue; {_GUIDE}",
           because="A burst of requests is not a failure. They wait for a free server as long as a response "
                   "may take."),
+    Fixed("haproxy.ldap_queue", 30, source="HAProxy 2.6 configuration manual, 4.2 timeout queue",
+          because="While a directory is silent, its users' logins arrive faster than they fail."),
     Share("haproxy.http_request", 2, at_least=5.0, at_most=10.0,
           source=f"HAProxy 2.6 configuration manual, 4.2 timeout http-request; {_GUIDE}",
           because="Clients send their headers at once. One that does not only occupies a connection slot."),

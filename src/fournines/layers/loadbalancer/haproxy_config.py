@@ -17,7 +17,7 @@ from fournines.cluster import connections
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Node
 from fournines.layers.layer import Site
-from fournines.layers.loadbalancer import alive, member_tls, metrics, tls_config
+from fournines.layers.loadbalancer import alive, fair_shares, member_tls, metrics, tls_config
 from fournines.layers.loadbalancer.node import handover
 from fournines.layers.loadbalancer.source_address import checked_by, connects_from_vip
 from fournines.layers.loadbalancer.spec import LoadbalancerSpec
@@ -33,8 +33,6 @@ _AMQP_HEADER, _AMQP_ANSWER = "414d515000000901", "^0100"   # "AMQP" 0 0 9 1; a m
 _OLD_WORKERS_END_S = 300
 
 Line = tuple[Scalar, ...]
-# A service answers 500 when it meets a SQL connection that a failover has broken.
-_RETRY_ON: Line = ("retry-on", "conn-failure", "empty-response", "500")
 
 
 def document(site: Site, node: Node) -> haproxy.Document:
@@ -84,7 +82,8 @@ def _global(site: Site, node: Node) -> Iterator[Line]:
     # Two descriptors per connection, with every frontend full. A full process would not accept Keepalived's
     # check either, so the VIP would move to the next node and fill that too. A global maxconn would keep
     # HAProxy from starting where the host's limit is lower.
-    frontends = sum(1 + bool(each.tunnel) for each in site.exchange.listeners)
+    frontends = sum(1 + bool(listener.tunnel) + bool(fair_shares.side_queues(site, listener))
+                    for listener in site.exchange.listeners)
     frontends += alive.FRONTENDS + tls_config.extra_frontends(site)
     yield ("fd-hard-limit", 2 * _connections(site) * frontends)
     # An old worker runs no health checks after a reload, so its connections must not last for days.
@@ -134,6 +133,9 @@ def _sections(site: Site, listener: Listener, node: Node) -> Iterator[haproxy.Se
         yield haproxy.section("backend", checked_by(site, listener), _checking_backend(site, listener, node))
     if listener.agent_port:
         yield haproxy.section("backend", running(listener), _members_running(site, listener, node))
+    if fair_shares.side_queues(site, listener):
+        yield from fair_shares.sections(site, listener)
+        yield haproxy.section("frontend", fair_shares.relay(listener), _relay(site, listener))
     yield from member_tls.tunnels(site, listener, _user_timeout(site.timers))
     yield from tls_config.sections(site, listener, node, _user_timeout(site.timers))
 
@@ -147,6 +149,7 @@ def _listener(site: Site, listener: Listener, node: Node) -> Iterator[Line]:
     timers, vip = site.timers, site.cluster.vips[listener.vip]
     yield from tls_config.binds(site, listener, _user_timeout(timers))
     yield ("mode", listener.mode)
+    yield from fair_shares.first_rule(site, listener)
     yield from _http(timers, listener) if listener.mode == "http" else _tcp(timers, listener)
     if listener.mode == "tcp" and site.distribution.haproxy >= (3, 0):
         # Without a filter, shutdown-sessions closes only the server side of a session that is still
@@ -157,10 +160,8 @@ def _listener(site: Site, listener: Listener, node: Node) -> Iterator[Line]:
     yield from tls_config.http_lines(site, listener)
     yield from tls_config.connect_timeout(site, listener)
     yield from _spread(site, listener)
-    if listener.agent_port:
-        # If no server passes its synthetic check, the fault is in something that all depend on, and refusing
-        # every request would only prolong it.
-        yield ("use_backend", running(listener), "if", "{", f"nbsrv({listener.name})", "eq", 0, "}")
+    yield from fair_shares.last_rules(site, listener)
+    yield from _fallback(listener)
     if connects_from_vip(site, listener):
         yield ("source", str(vip.address))
     tracks = checked_by(site, listener) != listener.name
@@ -172,6 +173,22 @@ def _listener(site: Site, listener: Listener, node: Node) -> Iterator[Line]:
         spare = ("backup",) if listener.spread is Spread.ONE_ACTIVE and number else ()
         track = ("track", f"{checked_by(site, listener)}/{name}") if tracks else ()
         yield (*_server(site, listener, node, name), *spare, *track)
+
+
+def _fallback(listener: Listener) -> Iterator[Line]:
+    """If no server passes its synthetic check, the fault is in something that all depend on, and refusing
+    every request would only prolong it."""
+    if listener.agent_port:
+        yield ("use_backend", running(listener), "if", "{", f"nbsrv({listener.name})", "eq", 0, "}")
+
+
+def _relay(site: Site, listener: Listener) -> Iterator[Line]:
+    """A frontend of its own, because the listener's may be full of the requests that wait for it."""
+    yield from fair_shares.relay_lines(site, listener)
+    yield ("option", "httplog")
+    yield from _safe_retries(listener)
+    yield from _fallback(listener)
+    yield ("default_backend", listener.name)
 
 
 def _server(site: Site, listener: Listener, node: Node, name: str) -> Line:
@@ -188,7 +205,7 @@ def _checking_backend(site: Site, listener: Listener, node: Node) -> Iterator[Li
 
 def _members_running(site: Site, listener: Listener, node: Node) -> Iterator[Line]:
     """The same servers, which track the listener's health checks but ignore its agent-check weights."""
-    yield _RETRY_ON
+    yield _retry_on(listener)
     yield from tls_config.connect_timeout(site, listener)
     yield from _abort_on_close(listener)
     yield from _spread(site, listener)
@@ -202,18 +219,27 @@ def _http(timers: Timers, listener: Listener) -> Iterator[Line]:
     yield ("option", "httplog")
     yield ("option", "forwardfor")
     yield from _abort_on_close(listener)
-    # Resend a request only if it changes nothing: METH_GET is GET or HEAD (7.4). A failed connect is retried
-    # for any method, because nothing was sent.
-    yield _RETRY_ON
+    yield _retry_on(listener)
+    yield from _safe_retries(listener)
+    # Before the VIP is handed over, no client may keep a connection. The variable is a time, so it expires.
+    yield ("http-after-response", "set-header", "Connection", "close",
+           "if", "{", f"date,sub({handover.CLOSING})", "lt", 0, "}")
+
+
+def _retry_on(listener: Listener) -> Line:
+    """A service answers 500 when it meets a SQL connection that a failover has broken."""
+    return ("retry-on", "conn-failure", "empty-response", *(() if listener.calls_outside else ("500",)))
+
+
+def _safe_retries(listener: Listener) -> Iterator[Line]:
+    """Resend a request only if it changes nothing: METH_GET is GET or HEAD (7.4). A failed connect is retried
+    for any method, because nothing was sent."""
     again: Line = ("METH_GET",)
     if listener.repeatable_post:
         # A request can only be retried if its whole body was buffered.
         yield ("option", "http-buffer-request")
         again = (*again, "or", "METH_POST", "{", "path", listener.repeatable_post, "}")
     yield ("http-request", "disable-l7-retry", "unless", *again)
-    # Before the VIP is handed over, no client may keep a connection. The variable is a time, so it expires.
-    yield ("http-after-response", "set-header", "Connection", "close",
-           "if", "{", f"date,sub({handover.CLOSING})", "lt", 0, "}")
 
 
 def _abort_on_close(listener: Listener) -> Iterator[Line]:

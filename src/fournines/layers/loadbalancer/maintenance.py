@@ -11,7 +11,7 @@ from fournines.blueprint.predicate import All, Answers, Either, Fact, Not, OnAny
 from fournines.blueprint.requests import NODE_PYTHON, Request, RunInUnit, WriteFile
 from fournines.blueprint.steps import Gate, On, Step
 from fournines.layers.layer import Site
-from fournines.layers.loadbalancer import haproxy_config, health, keepalived_config
+from fournines.layers.loadbalancer import fair_shares, haproxy_config, health, keepalived_config
 from fournines.layers.shipped_library import script
 
 SCRIPT, SETTINGS = "/run/fournines/handover.py", "/run/fournines/handover.json"
@@ -76,7 +76,8 @@ def _handover(site: Site, single: list[Listener], *arguments: str) -> tuple[Requ
         "vips": vips,
         "inside": [*vips, *(str(each) for node in site.cluster.nodes for each in node.addresses.values())],
         "apis": {backend: each.port for each in site.exchange.listeners if each.agent_port
-                 for backend in (each.name, haproxy_config.running(each))},
+                 for backend in (each.name, haproxy_config.running(each),
+                                 *fair_shares.side_queues(site, each))},
         "single": {each.name: (str(site.cluster.vips[each.vip].address), each.port) for each in single},
         "streams": {each.name: each.port for each in site.exchange.listeners if each.mode == "tcp"}}
     return (WriteFile(SCRIPT, script("loadbalancer", SCRIPT).content),

@@ -1,0 +1,32 @@
+"""A real HAProxy shares an API's 18 slots between its clients."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from pathlib import Path
+
+import real_haproxy
+
+from fournines.layers.layer import Site
+from fournines.layers.loadbalancer import artifacts
+from fournines.layers.loadbalancer.spec import LoadbalancerSpec
+
+
+@real_haproxy.needed
+def test_no_client_and_no_directory_takes_all_slots(example_site: Site, tmp_path: Path) -> None:
+    keystone = next(listener for listener in example_site.exchange.listeners if listener.name == "keystone")
+    listeners = (replace(keystone, ldap_domains=("corp",)),
+                 replace(keystone, name="metadata", port=8775, client_header="X-Instance-ID"))
+    layers = {**example_site.cluster.layers, "loadbalancer": LoadbalancerSpec(requests_per_client=30)}
+    site = replace(example_site, cluster=replace(example_site.cluster, layers=layers),
+                   exchange=replace(example_site.exchange, listeners=listeners))
+    text = artifacts.haproxy_text(site, site.cluster.node("ctl1"))
+    seen = real_haproxy.play(Path(__file__).with_name("fair_scene.py"), text, tmp_path)
+
+    assert seen["address"] == seen["instance"] == {
+        "slots": 15, "refusal": [429, "5"], "other": 200, "statuses": {"500": 30}, "sent": 30,
+        "afterwards": 200}
+    assert seen["management"]["statuses"] == {"200": 40}
+    assert seen["order"][:2] == ["/v3/auth/tokens", "/service"]
+    assert seen["order"][-4:] == ["/busy"] * 4
+    assert seen["directory"] == {"slots": 6, "local": [200] * 3, "statuses": {"500": 24}, "sent": 24}
