@@ -219,6 +219,8 @@ def _show_advisories(result: Advisories) -> None:
 
 
 def _show_good(opened: Opened, warnings: Sequence[Finding]) -> None:
+    from fournines.cluster.timers import data_path
+
     cluster, good = opened.cluster, "good"
     if warnings:
         from fournines.report.cluster.tables import show_findings
@@ -228,8 +230,11 @@ def _show_good(opened: Opened, warnings: Sequence[Finding]) -> None:
         show_findings(screen(), (replace(each, detail=f"{each.detail} at {placed.where}".strip())
                                  for each, placed in located))
         good = f"good, with {count(len(warnings), 'warning')}"
+    target_s = cluster.recovery.recover_within_s
+    late_paths = dict.fromkeys(chain.path for chain in data_path.late_chains(cluster, target_s))
+    exceptions = f", except: {', '.join(late_paths)}" if late_paths else ""
     print(f"{opened.file}: {good}: cluster {cluster.name}, {_nodes_by_role(opened)}\n"
-          f"layers: {', '.join(cluster.layers)}; recovers within {cluster.recovery.recover_within_s:g} s")
+          f"layers: {', '.join(cluster.layers)}; recovers within {target_s:g} s{exceptions}")
 
 
 def _nodes_by_role(opened: Opened) -> str:

@@ -15,11 +15,13 @@ class Term:
     """The timers that determine it."""
     lower_s: float
     upper_s: float
+    program: str = "tcp"
+    """The component, if no timer names it."""
 
     @property
     def component(self) -> str:
         """The component that causes the wait: ``galera`` for ``galera.suspect_timeout``."""
-        return self.timers[0].partition(".")[0] if self.timers else "tcp"
+        return self.timers[0].partition(".")[0] if self.timers else self.program
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,6 +8,7 @@ from fournines.cluster.fencing_speed import LAB_BMC_S, ORDINARY_BMC_S, power_act
 from fournines.cluster.timers import (
     clients,
     corosync,
+    data_path,
     drbd,
     galera,
     haproxy,
@@ -63,7 +64,8 @@ def derive(cluster: Cluster) -> Timers:
         timers = _timers(cluster, target_s, overrides, device_s, shared_disks=True)
         after = _chains(cluster, timers)
         warnings += tuple(each for each in broken_relations(timers, controllers) if each not in broken)
-    return Timers(target_s, timers.values(), after, warnings)
+    return Timers(target_s, timers.values(), (*after, *data_path.chains(cluster, target_s)),
+                  (*warnings, *data_path.missed_target(cluster)))
 
 
 def _timers(cluster: Cluster, target_s: float, overrides: Mapping[str, float],
@@ -105,7 +107,7 @@ def _out_of_reach(cluster: Cluster, chain: Chain) -> Finding:
 
 
 def smallest_target_s(cluster: Cluster) -> float:
-    """The smallest recover_within that this cluster can meet, rounded up to a tenth of a second."""
+    """The smallest recover_within that the control plane can meet, rounded up to a tenth of a second."""
     tenths = int(cluster.recovery.recover_within_s * 10)
     while True:
         tenths += 1
