@@ -29,8 +29,10 @@ from fournines.layers.api import (
     upload_room,
 )
 from fournines.layers.api.services import chosen
+from fournines.layers.api.services.logins import openid
 from fournines.layers.api.services.service import ApiService
 from fournines.layers.api.spec import ApiSpec
+from fournines.layers.backends import METADATA_PORT
 from fournines.layers.layer import Layer, Site
 from fournines.layers.lifecycle import Lifecycle
 from fournines.layers.resource_agents import shipped
@@ -56,14 +58,17 @@ def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
 
 
 def _listeners(cluster: Cluster, service: ApiService, members: tuple[str, ...]) -> Iterator[Listener]:
-    vip = cluster.service_vip.name
+    vip, ldap_domains = cluster.service_vip.name, tuple(settings.spec_of(cluster).ldap_domains)
     yield Listener(service.name, vip, service.port, "api", members, check_path=service.check_path,
                    unit=service.unit, repeatable_post=service.repeatable_post, agent_port=agent_check.PORT,
                    at_once=service.wsgi.at_once(cluster) if service.wsgi else 0, public=True,
-                   website=service.website)
+                   website=service.website,
+                   ldap_domains=ldap_domains if service.port == settings.IDENTITY_PORT else ())
     for each in service.frontends:
         yield Listener(each.name, vip, each.port, "api", members, check_path=each.check_path, unit=each.unit,
-                       at_once=each.wsgi.at_once(cluster) if each.wsgi else 0, public=each.public)
+                       at_once=each.wsgi.at_once(cluster) if each.wsgi else 0, public=each.public,
+                       client_header="X-Instance-ID" if each.port == METADATA_PORT else "",
+                       calls_outside=each.port == openid.PORT)
 
 
 def _contribute(site: Site) -> Contribution:
