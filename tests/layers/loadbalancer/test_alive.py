@@ -24,7 +24,7 @@ def words(site: Site, node: str) -> dict[str, list[str]]:
 
 def test_the_highest_priority_only_reports(site: Site) -> None:
     found = words(site, "ctl1")
-    assert set(found) == {"frontend alive", "frontend reach"}
+    assert set(found) == {"frontend alive", "frontend reach", "backend opinions"}
     assert "bind 192.168.42.11:8405" in found["frontend reach"]
     assert "http-request return status 200 if { path /reaches/ctl3 } reaches_ctl3" in found["frontend reach"]
 
@@ -32,7 +32,7 @@ def test_the_highest_priority_only_reports(site: Site) -> None:
 def test_the_lowest_priority_checks_every_higher_one(site: Site) -> None:
     found = words(site, "ctl3")
     assert set(found) == {"frontend alive", "frontend reach", "backend reached_ctl1", "backend with_ctl1",
-                          "backend reached_ctl2", "backend with_ctl2"}
+                          "backend reached_ctl2", "backend with_ctl2", "backend opinions"}
     assert found["backend reached_ctl1"][-1] == "server ctl2 192.168.42.12:8405"
     assert found["backend reached_ctl2"][-1] == "server ctl1 192.168.42.11:8405"
     assert "default-server check inter 1000ms fall 5 rise 1" in found["backend with_ctl1"]

@@ -49,7 +49,7 @@ def test_haproxy_accepts_it(site: Site) -> None:
 
 def test_a_node_is_cut_off_when_no_majority_is_left_to_it(site: Site) -> None:
     lines = lines_of(site, "frontend", "alive")
-    assert [line[2:] for line in lines if line[:2] == ("monitor", "fail")] == [
+    assert [line[2:] for line in lines if "!own_database" in line] == [
         ("if", "!own_database", "!reaches_ctl2", "!reaches_ctl3")]
     acls = [line[1:] for line in lines if line[0] == "acl"]
     assert acls[0] == ("own_database", "srv_is_up(database_checks/ctl1)")
@@ -57,7 +57,7 @@ def test_a_node_is_cut_off_when_no_majority_is_left_to_it(site: Site) -> None:
     five = replace(site.cluster, nodes=(*site.cluster.nodes, *(
         replace(site.cluster.nodes[0], name=name) for name in ("ctl4", "ctl5"))))
     away = [line[4:] for line in lines_of(replace(site, cluster=five), "frontend", "alive")
-            if line[:2] == ("monitor", "fail")]
+            if "!own_database" in line]
     assert len(away) == 4   # with any three of the four others away, two of five are left
     assert {len(names) for names in away} == {3}
 

@@ -9,6 +9,7 @@ from fournines.cluster.timers.timer import Unit
 
 _CHECKS = "HAProxy 2.6 configuration manual, 5.2 inter, fastinter, downinter, fall, rise"
 _GUIDE = "HA Guide lines 1918-1930"
+_DEGRADED = "Fournines' comparison of the nodes in HAProxy (degraded_node.lua)"
 _RELAXED_FROM_S, _RELAXED_S = 30.0, 4.0
 
 
@@ -64,6 +65,15 @@ DEFINITIONS: tuple[Definition, ...] = (
     Fixed("haproxy.apart.fall", 5, unit=Unit.COUNT, source=_CHECKS,
           because="All controllers detect a dead one within the recovery target. A disagreement that lasts "
                   "longer is a partition between two."),
+    Share("haproxy.degraded.slow", 1 / 50, at_least=0.2, at_most=1.0, source=_DEGRADED,
+          because="A check of a database, cache or broker that takes this long is slow. TCP needs 200 ms to "
+                  "repeat a lost packet, and a longer target tolerates a busier node."),
+    Fixed("haproxy.degraded.checks", 8, unit=Unit.COUNT, source=_DEGRADED,
+          because="A node is degraded after this many slow checks within the window, about one in four."),
+    Share("haproxy.degraded.window", 1, at_least=5.0, at_most=20.0, refused_below=1.0, source=_DEGRADED,
+          because="It holds about 30 checks of each node."),
+    Fixed("haproxy.degraded.hold", 120, source=_DEGRADED,
+          because="For this long no other node counts as degraded, in case the load moves with the roles."),
     Share("haproxy.connect", 3 / 100, at_least=0.15, at_most=10.0,
           source=f"HAProxy 2.6 configuration manual, 4.2 timeout connect; {_GUIDE}",
           because="A request to a silent server waits this long before another server is tried, up to "

@@ -3,6 +3,7 @@
 HAProxy answers from its own health checks, so no process is started. The page does not fail when backends are
 down, or all nodes would release the VIPs at once. It fails in two cases that would give a VIP two holders:
 the node is cut off from the majority, or it cannot reach a higher-priority node that others still reach.
+It also fails while a majority finds the node degraded (``node/degraded_node.lua``).
 """
 
 from __future__ import annotations
@@ -18,6 +19,7 @@ from fournines.layers.loadbalancer.source_address import checked_by
 
 ALIVE_PORT, REACH_PORT = 8404, 8405
 ALIVE_PATH = "/alive"
+_DEGRADED = 410   # the status with which a node tells another that it finds it degraded
 FRONTENDS = 2   # the frontends on those two ports
 
 Line = tuple[Scalar, ...]
@@ -31,6 +33,7 @@ def sections(site: Site, node: Node) -> Iterator[haproxy.Section]:
     if not _can_compare(site):
         return
     yield haproxy.section("frontend", "reach", _reach(site, node))
+    yield haproxy.section("backend", "opinions", _opinions(site, node))
     for higher in _higher_priorities(site, node):
         yield haproxy.section("backend", f"reached_{higher}", _reached(site, node, higher))
         yield haproxy.section("backend", f"with_{higher}", _partition_timer(site, higher))
@@ -39,6 +42,8 @@ def sections(site: Site, node: Node) -> Iterator[haproxy.Section]:
 def _alive(site: Site, node: Node) -> Iterator[Line]:
     yield ("bind", f"127.0.0.1:{ALIVE_PORT}")
     yield ("monitor-uri", ALIVE_PATH)
+    if _can_compare(site):
+        yield ("monitor", "fail", "if", "{", "lua.is_degraded", "-m", "str", "yes", "}")
     database = next((checked_by(site, each) for each in site.exchange.listeners
                      if each.kind == "database" and node.name in each.members), "")
     if _can_compare(site) and (database or _higher_priorities(site, node)):
@@ -93,8 +98,20 @@ def _reach(site: Site, node: Node) -> Iterator[Line]:
     for other in _others(site, node):
         yield ("http-request", "return", "status", 200, "if", "{", "path", f"/reaches/{other}", "}",
                f"reaches_{other}")
+        yield ("http-request", "return", "status", _DEGRADED, "if", "{", "path", f"/opinion/{other}", "}",
+               "{", "lua.degraded_node", "-m", "str", other, "}")
     yield ("http-request", "return", "status", 404)
     yield from _QUIET
+
+
+def _opinions(site: Site, node: Node) -> Iterator[Line]:
+    """The other nodes, each down while it finds this one degraded."""
+    yield ("option", "httpchk", "GET", f"/opinion/{node.name}")
+    yield ("http-check", "expect", "!", "status", _DEGRADED)
+    yield ("default-server", "check", "inter", f"{site.timers.ms('haproxy.degraded.window') // 10}ms",
+           "fall", site.timers.count("haproxy.apart.fall"), "rise", 1)
+    for other in _others(site, node):
+        yield ("server", other, f"{site.cluster.node(other).management}:{REACH_PORT}")
 
 
 def _reached(site: Site, node: Node, higher: str) -> Iterator[Line]:

@@ -26,7 +26,8 @@ from fournines.layers.shipped_library import script
 PEERS_PORT = 10000
 SOCKET = "/run/haproxy/admin.sock"
 ONE_MEMBER_SCRIPT = "/usr/lib/fournines/one_member.lua"
-LUA_SCRIPTS = (ONE_MEMBER_SCRIPT, "/usr/lib/fournines/slow_servers.lua")
+LUA_SCRIPTS = (ONE_MEMBER_SCRIPT, "/usr/lib/fournines/slow_servers.lua",
+               "/usr/lib/fournines/degraded_node.lua")
 _PEERS = "controllers"
 _CACHE_REQUEST, _CACHE_RESPONSE = b"version\r\n".hex(), "^VERSION "
 _AMQP_HEADER, _AMQP_ANSWER = "414d515000000901", "^0100"   # "AMQP" 0 0 9 1; a method frame: Connection.Start
@@ -99,6 +100,9 @@ def _lua(site: Site) -> Iterator[Line]:
         fastinter_ms = site.timers.ms(f"haproxy.{listener.kind}.fastinter")
         checks.append(f"{checked_by(site, listener)}:{listener.kind}:{fastinter_ms}")
     yield ("setenv", "FOURNINES_CHECKS", ",".join(checks) or "none")
+    degraded = (site.timers.ms("haproxy.degraded.slow"), site.timers.count("haproxy.degraded.checks"),
+                site.timers.ms("haproxy.degraded.window"), site.timers.ms("haproxy.degraded.hold"))
+    yield ("setenv", "FOURNINES_DEGRADED", ":".join(map(str, degraded)))
     yield from (("lua-load", path) for path in LUA_SCRIPTS)
 
 

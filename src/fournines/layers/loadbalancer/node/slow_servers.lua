@@ -98,7 +98,9 @@ local function watch(backend)
     end
 end
 
-for name, kind, fastinter in (os.getenv("FOURNINES_CHECKS") or ""):gmatch("([^:,]+):(%a+):(%d+)") do
+slow_servers = {backends = backends, now_ms = now_ms}   -- for degraded_node.lua
+
+for name, kind, fastinter in os.getenv("FOURNINES_CHECKS"):gmatch("([^:,]+):(%a+):(%d+)") do
     local backend = {name = name, kind = kind, fastinter = tonumber(fastinter), members = {}}
     table.insert(backends, backend)
     core.register_task(function() watch(backend) end)
