@@ -4,7 +4,6 @@ their configurations. Prints the writer, and which nodes may hold the VIP, after
 from __future__ import annotations
 
 import json
-import random
 import socketserver
 import subprocess
 import sys
@@ -28,7 +27,7 @@ class Backend(socketserver.BaseRequestHandler):
         address, port = self.server.server_address
         self.request.recv(1000)
         if address in slow:
-            time.sleep(random.uniform(0.25, 0.35))
+            time.sleep(0.25 + time.monotonic() * 7 % 0.1)   # no two checks take the same time
         self.request.sendall(RESPONSES[port])
 
 

@@ -17,7 +17,7 @@ from fournines.layers.loadbalancer.spec import LoadbalancerSpec
 Line = tuple[Scalar, ...]
 
 _EXCESS, _LDAP = "excess", "ldap"
-# The queue is in the order of arrival plus an offset. Unlike a priority class, that starves nobody.
+# The queue is in the order of arrival plus an offset. Unlike a priority class, that starves no client.
 _OFFSET_PER_REQUEST_MS, _MANAGEMENT_OFFSET_MS = 1000, -10_000
 _RETRY_AFTER_S = 5
 _REFUSAL = ('{"error": {"code": 429, "title": "Too Many Requests", '

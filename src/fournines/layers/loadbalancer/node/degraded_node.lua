@@ -2,7 +2,7 @@
 --
 -- Both faults show as slow checks of several services that normally respond at once. This HAProxy keeps such a
 -- node's database and cache down, and tells the node through lua.degraded_node. A node that a majority tells so
--- gives up its VIPs through lua.is_degraded. It cannot judge that itself, because to it all peers look slow.
+-- gives up its VIPs through lua.is_degraded. It cannot tell that itself, because to it all peers look slow.
 --
 -- FOURNINES_DEGRADED has SLOW_MS:CHECKS:WINDOW_MS:HOLD_MS, the timers haproxy.degraded.*.
 -- HAProxy loads it after slow_servers.lua. Installed as /usr/lib/fournines/degraded_node.lua.
@@ -82,7 +82,7 @@ local function count_peers(name)
     return up, prompt
 end
 
-local function judge(now)
+local function evaluate(now)
     if degraded then
         last_degraded, last_degraded_at = degraded, now
         if slow_checks(nodes[degraded]) <= checks / 4 or count_peers(degraded) < majority then
@@ -132,7 +132,7 @@ core.register_task(function()
         for _, node in pairs(nodes) do
             record_checks(node, now)
         end
-        judge(now)
+        evaluate(now)
         for _, service in ipairs(degraded and nodes[degraded].services or {}) do
             if service.kind == "database" or service.kind == "cache" then
                 service.member.server:check_force_down()

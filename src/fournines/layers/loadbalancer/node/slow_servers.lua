@@ -1,6 +1,6 @@
 -- Keeps a server up whose health checks time out while all its peers are slow too.
 --
--- HAProxy judges each server alone, so an overload would empty a backend and cut every session. Before the
+-- HAProxy checks each server alone, so an overload would empty a backend and cut every session. Before the
 -- check that would mark a late server down, this script resets its count of failures, unless a peer is much
 -- faster. A refused connection, an error status and a node that is gone are left to HAProxy.
 --
