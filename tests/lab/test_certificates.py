@@ -15,12 +15,14 @@ import pytest
 from fournines import api
 from fournines.api.operations import certificates
 from fournines.api.operations.operation import Operation, Steps
+from fournines.cluster.needs import TLS_AUTHORITY
 from fournines.cluster.tls import authority, pem
 from fournines.layers import tls
 from fournines.layers.api.records import DRILL_SECRET
 from lab.conftest import on
 from lab.controlplane import ControlPlane
-from lab.test_tls import log_in
+from lab.stalls import VIP
+from lab.test_tls import link, log_in, no_failed_login
 from selection import RELEASES
 
 pytestmark = [pytest.mark.on_lab("controllers", area="certificates"), pytest.mark.only_on(RELEASES[0])]
@@ -113,4 +115,24 @@ def test_the_ca_is_replaced_while_a_client_logs_in(plane: ControlPlane) -> None:
     assert log_in(plane, plane.secrets()[DRILL_SECRET], trusting(new)) == 201
     with pytest.raises(ssl.SSLCertVerificationError):
         log_in(plane, "", trusting(old))
+    plane.assert_no_plan()
+
+
+def test_a_renewed_public_certificate_fails_no_request(plane: ControlPlane) -> None:
+    folder, ca, context = plane.file.parent, plane.secrets()[TLS_AUTHORITY], plane.tls_context()
+
+    def renew() -> bytes:
+        issued = authority.issue(ca, VIP, [VIP])
+        (folder / "own.pem").write_text(pem.certificates(issued))
+        (folder / "own.key").write_text(pem.key(issued))
+        return ssl.PEM_cert_to_DER_cert(pem.certificates(issued))
+
+    renew()
+    plane.change("tls: {}", "tls: {internal: {certificate: own.pem, key: own.key}}")
+    succeed(plane, "apply")
+    certificate = renew()
+    with no_failed_login(plane, context):
+        succeed(plane, "rotate", "public-certificate")
+    with link(plane, context) as connection:
+        assert connection.getpeercert(binary_form=True) == certificate
     plane.assert_no_plan()

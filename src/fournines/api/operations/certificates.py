@@ -133,7 +133,7 @@ async def _issue(context: Context) -> None:
 
 def _install(new_ca: bool, context: Context) -> Work:
     blueprint = context.blueprint
-    write = _writing("tls: write the certificates", "a program that starts from now on uses them", {
+    write = writing("tls: write the certificates", "a program that starts from now on uses them", {
         node: [item for item in items if item.content.startswith(b"-----BEGIN ")
                and item.path.endswith((".pem", ".key", ".crt"))] for node, items in blueprint.files.items()})
     loads, restarts = [], {step.name: step for step in blueprint.steps if new_ca and _trust_files(step)}
@@ -147,7 +147,8 @@ def _install(new_ca: bool, context: Context) -> Work:
         for name, step in restarts.items())))
 
 
-def _writing(name: str, why: str, files: Mapping[str, Sequence[NodeFile]]) -> Step:
+def writing(name: str, why: str, files: Mapping[str, Sequence[NodeFile]]) -> Step:
+    """A step that writes these files where they differ."""
     return Step(name, On.EACH, {node: writes(items) for node, items in files.items()}, why,
                 unless=FilesAsDesired({node: tuple(map(PathState.desired, items))
                                        for node, items in files.items()}))
@@ -162,9 +163,9 @@ def _trust_files(restart: Step) -> dict[str, NodeFile]:
 def _restart_now(step: Step, stamps: Mapping[str, NodeFile], *, only_stamp: bool) -> Step:
     """On all nodes at once, and without the service's other files. ``only_stamp`` is for one that has loaded
     the CA, and whose members may be copying data."""
-    record = _writing(f"{step.name} on all nodes" if not only_stamp else f"tls: stamp {step.unit}",
-                      "it must use the new CA",
-                      {node: (stamps[node], item) for node, item in _trust_files(step).items()})
+    record = writing(f"{step.name} on all nodes" if not only_stamp else f"tls: stamp {step.unit}",
+                     "it must use the new CA",
+                     {node: (stamps[node], item) for node, item in _trust_files(step).items()})
     return record if only_stamp else replace(record, do={
         node: (*(Run(("sh", "-c", _RESTART, "sh", each.unit, each.act)) for each in step.do[node]
                  if isinstance(each, Unit) and each.unit == step.unit), *requests)

@@ -30,6 +30,7 @@ def add_to(rotating: typer.Typer) -> None:
     """Register the commands."""
     rotating.command()(fernet)
     rotating.command()(certificates)
+    rotating.command()(public_certificate)
     rotating.command()(ca)
     rotating.command()(passwords)
     rotating.command()(admin)
@@ -120,7 +121,7 @@ def certificates(file: MaybeFile = None, install: Install = False, dry_run: DryR
                  verbose: Verbose = False) -> int:
     """Issue new keys and certificates from the cluster's CA. `apply` then installs them on the nodes.
 
-    The CA stays, so clients need no change. To renew your own certificate, replace its files and apply.
+    The CA stays, so clients need no change. For your own certificate, see `rotate public-certificate`.
 
     If the certificates have already expired, `--apply` repairs the cluster, which need not be healthy then.
 
@@ -130,6 +131,23 @@ def certificates(file: MaybeFile = None, install: Install = False, dry_run: DryR
     from fournines.cli.operations.run import run_operation
 
     return run_operation(open_cluster(file), renew_certificates(install=install), dry_run=dry_run, yes=yes,
+                         as_json=as_json, via=via, ssh_config=ssh_config, verbose=verbose)
+
+
+def public_certificate(file: MaybeFile = None, dry_run: DryRun = False, yes: Yes = False,
+                       as_json: JsonOperation = False, via: ViaOption = Via.AUTO,
+                       ssh_config: SshConfig = None, verbose: Verbose = False) -> int:
+    """Install your own certificate after its files were renewed. No request fails.
+
+    It reads the files under `tls.public` and `tls.internal`. It asks nothing, needs no healthy cluster and
+    applies no other change of the cluster file, so it suits the deploy hook of an ACME client.
+
+    Examples: `fournines rotate public-certificate` · `fournines rotate public-certificate --dry-run`
+    """
+    from fournines.api.operations.public_certificate import install_public_certificate
+    from fournines.cli.operations.run import run_operation
+
+    return run_operation(open_cluster(file), install_public_certificate(), dry_run=dry_run, yes=yes,
                          as_json=as_json, via=via, ssh_config=ssh_config, verbose=verbose)
 
 
