@@ -9,6 +9,7 @@ from fournines.cluster.timers.timer import Unit
 
 _CHECKS = "HAProxy 2.6 configuration manual, 5.2 inter, fastinter, downinter, fall, rise"
 _GUIDE = "HA Guide lines 1918-1930"
+_DEGRADED = "Fournines' comparison of the nodes in HAProxy (degraded_node.lua)"
 _RELAXED_FROM_S, _RELAXED_S = 30.0, 4.0
 
 
@@ -48,7 +49,7 @@ DEFINITIONS: tuple[Definition, ...] = (
               "Checks occupy the API's own workers. More frequent ones pile up while it starts. The "
               "ceiling is 2 s, or 4 s from a target of 30 s on, which halves their load.",
               "A hung API accepts connections and never responds. Detecting that takes fall x check, which "
-              "is also how long a busy API may take."),
+              "is also how long a busy API may take while another is fast."),
     *_checked("database", (3 / 50, 0.3), (1 / 10, 0.3),
               "The health endpoint keeps its SQL connection open, so a check is cheap.",
               "The health endpoint responds in milliseconds. A busy node gets a hundred times that."),
@@ -64,14 +65,33 @@ DEFINITIONS: tuple[Definition, ...] = (
     Fixed("haproxy.apart.fall", 5, unit=Unit.COUNT, source=_CHECKS,
           because="All controllers detect a dead one within the recovery target. A disagreement that lasts "
                   "longer is a partition between two."),
+    Share("haproxy.degraded.slow", 1 / 50, at_least=0.2, at_most=1.0, source=_DEGRADED,
+          because="A check of a database, cache or broker that takes this long is slow. TCP needs 200 ms to "
+                  "repeat a lost packet, and a longer target tolerates a busier node."),
+    Fixed("haproxy.degraded.checks", 8, unit=Unit.COUNT, source=_DEGRADED,
+          because="A node is degraded after this many slow checks within the window, about one in four."),
+    Share("haproxy.degraded.window", 1, at_least=5.0, at_most=20.0, refused_below=1.0, source=_DEGRADED,
+          because="It holds about 30 checks of each node."),
+    Fixed("haproxy.degraded.hold", 120, source=_DEGRADED,
+          because="For this long no other node counts as degraded, in case the load moves with the roles."),
     Share("haproxy.connect", 3 / 100, at_least=0.15, at_most=10.0,
           source=f"HAProxy 2.6 configuration manual, 4.2 timeout connect; {_GUIDE}",
           because="A request to a silent server waits this long before another server is tried, up to "
                   "haproxy.retries times."),
+    Fixed("haproxy.api.handshake", 0.5, grain=0.01, least=0.01,
+          source="HAProxy 2.6 configuration manual, 4.2 timeout connect",
+          because="Replaces a shorter haproxy.connect where an API is reached over TLS. A busy node's kernel "
+                  "accepts at once, but a handshake needs CPU time on both nodes."),
+    Share("haproxy.api.slowstart", 1, at_least=5.0, at_most=20.0,
+          source="HAProxy 2.6 configuration manual, 5.2 slowstart",
+          because="A returning API has cold caches and no pooled connections, and leastconn would send it "
+                  "every waiting request."),
     Fixed("haproxy.queue", 600,
           source=f"HAProxy 2.6 configuration manual, 4.2 timeout queue; {_GUIDE}",
           because="A burst of requests is not a failure. They wait for a free server as long as a response "
                   "may take."),
+    Fixed("haproxy.ldap_queue", 30, source="HAProxy 2.6 configuration manual, 4.2 timeout queue",
+          because="While a directory is silent, its users' logins arrive faster than they fail."),
     Share("haproxy.http_request", 2, at_least=5.0, at_most=10.0,
           source=f"HAProxy 2.6 configuration manual, 4.2 timeout http-request; {_GUIDE}",
           because="Clients send their headers at once. One that does not only occupies a connection slot."),

@@ -17,7 +17,7 @@ from fournines.cluster import connections
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Node
 from fournines.layers.layer import Site
-from fournines.layers.loadbalancer import alive, member_tls, metrics, tls_config
+from fournines.layers.loadbalancer import alive, fair_shares, member_tls, metrics, tls_config
 from fournines.layers.loadbalancer.node import handover
 from fournines.layers.loadbalancer.source_address import checked_by, connects_from_vip
 from fournines.layers.loadbalancer.spec import LoadbalancerSpec
@@ -26,14 +26,14 @@ from fournines.layers.shipped_library import script
 PEERS_PORT = 10000
 SOCKET = "/run/haproxy/admin.sock"
 ONE_MEMBER_SCRIPT = "/usr/lib/fournines/one_member.lua"
+LUA_SCRIPTS = (ONE_MEMBER_SCRIPT, "/usr/lib/fournines/slow_servers.lua",
+               "/usr/lib/fournines/degraded_node.lua")
 _PEERS = "controllers"
 _CACHE_REQUEST, _CACHE_RESPONSE = b"version\r\n".hex(), "^VERSION "
 _AMQP_HEADER, _AMQP_ANSWER = "414d515000000901", "^0100"   # "AMQP" 0 0 9 1; a method frame: Connection.Start
 _OLD_WORKERS_END_S = 300
 
 Line = tuple[Scalar, ...]
-# A service answers 500 when it meets a SQL connection that a failover has broken.
-_RETRY_ON: Line = ("retry-on", "conn-failure", "empty-response", "500")
 
 
 def document(site: Site, node: Node) -> haproxy.Document:
@@ -42,7 +42,7 @@ def document(site: Site, node: Node) -> haproxy.Document:
 
 
 def digest(site: Site, node: Node) -> str:
-    """A hash of the rest of the configuration and of the Lua script.
+    """A hash of the rest of the configuration and of the Lua scripts.
 
     HAProxy reports it as its description (``show info``). After a failed reload it still reports the old one.
     """
@@ -51,7 +51,7 @@ def digest(site: Site, node: Node) -> str:
 
 @lru_cache(maxsize=1)
 def _digests(site: Site) -> Mapping[str, str]:
-    loaded = script("loadbalancer", ONE_MEMBER_SCRIPT).content
+    loaded = b"".join(script("loadbalancer", path).content for path in LUA_SCRIPTS)
     texts = {node.name: haproxy.emit(_document(site, node, ())) for node in site.cluster.controllers}
     return {name: hashlib.sha256(text.encode() + loaded).hexdigest()[:16] for name, text in texts.items()}
 
@@ -78,18 +78,32 @@ def _global(site: Site, node: Node) -> Iterator[Line]:
     yield ("stats", "socket", SOCKET, "user", "haproxy", "group", "haproxy", "mode", "660",
            "level", "operator")
     yield from tls_config.global_lines(site)
-    yield ("lua-load", ONE_MEMBER_SCRIPT)
+    yield from _lua(site)
     yield ("localpeer", node.name)
     # Two descriptors per connection, with every frontend full. A full process would not accept Keepalived's
     # check either, so the VIP would move to the next node and fill that too. A global maxconn would keep
     # HAProxy from starting where the host's limit is lower.
-    frontends = sum(1 + bool(each.tunnel) for each in site.exchange.listeners)
+    frontends = sum(1 + bool(listener.tunnel) + bool(fair_shares.side_queues(site, listener))
+                    for listener in site.exchange.listeners)
     frontends += alive.FRONTENDS + tls_config.extra_frontends(site)
     yield ("fd-hard-limit", 2 * _connections(site) * frontends)
     # An old worker runs no health checks after a reload, so its connections must not last for days.
     yield ("hard-stop-after", f"{_OLD_WORKERS_END_S}s")
     # Keep the checks of HAProxies that started together from arriving together.
     yield ("spread-checks", 5)
+
+
+def _lua(site: Site) -> Iterator[Line]:
+    """The scripts' settings are in the environment, because HAProxy 2.6 passes them no arguments."""
+    checks = []
+    for listener in site.exchange.listeners:
+        fastinter_ms = site.timers.ms(f"haproxy.{listener.kind}.fastinter")
+        checks.append(f"{checked_by(site, listener)}:{listener.kind}:{fastinter_ms}")
+    yield ("setenv", "FOURNINES_CHECKS", ",".join(checks) or "none")
+    degraded = (site.timers.ms("haproxy.degraded.slow"), site.timers.count("haproxy.degraded.checks"),
+                site.timers.ms("haproxy.degraded.window"), site.timers.ms("haproxy.degraded.hold"))
+    yield ("setenv", "FOURNINES_DEGRADED", ":".join(map(str, degraded)))
+    yield from (("lua-load", path) for path in LUA_SCRIPTS)
 
 
 def _connections(site: Site) -> int:
@@ -123,6 +137,9 @@ def _sections(site: Site, listener: Listener, node: Node) -> Iterator[haproxy.Se
         yield haproxy.section("backend", checked_by(site, listener), _checking_backend(site, listener, node))
     if listener.agent_port:
         yield haproxy.section("backend", running(listener), _members_running(site, listener, node))
+    if fair_shares.side_queues(site, listener):
+        yield from fair_shares.sections(site, listener)
+        yield haproxy.section("frontend", fair_shares.relay(listener), _relay(site, listener))
     yield from member_tls.tunnels(site, listener, _user_timeout(site.timers))
     yield from tls_config.sections(site, listener, node, _user_timeout(site.timers))
 
@@ -136,27 +153,46 @@ def _listener(site: Site, listener: Listener, node: Node) -> Iterator[Line]:
     timers, vip = site.timers, site.cluster.vips[listener.vip]
     yield from tls_config.binds(site, listener, _user_timeout(timers))
     yield ("mode", listener.mode)
+    yield from fair_shares.first_rule(site, listener)
     yield from _http(timers, listener) if listener.mode == "http" else _tcp(timers, listener)
     if listener.mode == "tcp" and site.distribution.haproxy >= (3, 0):
         # Without a filter, shutdown-sessions closes only the server side of a session that is still
         # connecting. Its client would wait for the database's greeting until its own timeout.
         yield ("filter", "trace", "quiet")
+    if listener.kind == "database":
+        yield ("maxconn", connections.sql_clients(site.cluster))
     yield from tls_config.http_lines(site, listener)
+    yield from tls_config.connect_timeout(site, listener)
     yield from _spread(site, listener)
-    if listener.agent_port:
-        # If no server passes its synthetic check, the fault is in something that all depend on, and refusing
-        # every request would only prolong it.
-        yield ("use_backend", running(listener), "if", "{", f"nbsrv({listener.name})", "eq", 0, "}")
+    yield from fair_shares.last_rules(site, listener)
+    yield from _fallback(listener)
     if connects_from_vip(site, listener):
         yield ("source", str(vip.address))
     tracks = checked_by(site, listener) != listener.name
     yield from () if tracks else _check(timers, listener)
     checks = () if tracks else _check_options(timers, listener)
-    yield ("default-server", *checks, *_maxconn(listener), *_on_failure(timers))
+    yield ("default-server", *checks, *_maxconn(listener), *_slowstart(timers, listener),
+           *_on_failure(timers))
     for number, name in enumerate(listener.members):
         spare = ("backup",) if listener.spread is Spread.ONE_ACTIVE and number else ()
         track = ("track", f"{checked_by(site, listener)}/{name}") if tracks else ()
         yield (*_server(site, listener, node, name), *spare, *track)
+
+
+def _fallback(listener: Listener) -> Iterator[Line]:
+    """If no server passes its synthetic check, the fault is in something that all depend on, and refusing
+    every request would only prolong it."""
+    if listener.agent_port:
+        yield ("use_backend", running(listener), "if", "{", f"nbsrv({listener.name})", "eq", 0, "}")
+
+
+def _relay(site: Site, listener: Listener) -> Iterator[Line]:
+    """A frontend of its own, because the listener's may be full of the requests that wait for it."""
+    yield from fair_shares.relay_lines(site, listener)
+    yield ("option", "httplog")
+    yield from _safe_retries(listener)
+    yield from _fallback(listener)
+    yield ("default_backend", listener.name)
 
 
 def _server(site: Site, listener: Listener, node: Node, name: str) -> Line:
@@ -173,7 +209,8 @@ def _checking_backend(site: Site, listener: Listener, node: Node) -> Iterator[Li
 
 def _members_running(site: Site, listener: Listener, node: Node) -> Iterator[Line]:
     """The same servers, which track the listener's health checks but ignore its agent-check weights."""
-    yield _RETRY_ON
+    yield _retry_on(listener)
+    yield from tls_config.connect_timeout(site, listener)
     yield from _abort_on_close(listener)
     yield from _spread(site, listener)
     yield ("default-server", *_maxconn(listener), *_on_failure(site.timers))
@@ -186,18 +223,27 @@ def _http(timers: Timers, listener: Listener) -> Iterator[Line]:
     yield ("option", "httplog")
     yield ("option", "forwardfor")
     yield from _abort_on_close(listener)
-    # Resend a request only if it changes nothing: METH_GET is GET or HEAD (7.4). A failed connect is retried
-    # for any method, because nothing was sent.
-    yield _RETRY_ON
+    yield _retry_on(listener)
+    yield from _safe_retries(listener)
+    # Before the VIP is handed over, no client may keep a connection. The variable is a time, so it expires.
+    yield ("http-after-response", "set-header", "Connection", "close",
+           "if", "{", f"date,sub({handover.CLOSING})", "lt", 0, "}")
+
+
+def _retry_on(listener: Listener) -> Line:
+    """A service answers 500 when it meets a SQL connection that a failover has broken."""
+    return ("retry-on", "conn-failure", "empty-response", *(() if listener.calls_outside else ("500",)))
+
+
+def _safe_retries(listener: Listener) -> Iterator[Line]:
+    """Resend a request only if it changes nothing: METH_GET is GET or HEAD (7.4). A failed connect is retried
+    for any method, because nothing was sent."""
     again: Line = ("METH_GET",)
     if listener.repeatable_post:
         # A request can only be retried if its whole body was buffered.
         yield ("option", "http-buffer-request")
         again = (*again, "or", "METH_POST", "{", "path", listener.repeatable_post, "}")
     yield ("http-request", "disable-l7-retry", "unless", *again)
-    # Before the VIP is handed over, no client may keep a connection. The variable is a time, so it expires.
-    yield ("http-after-response", "set-header", "Connection", "close",
-           "if", "{", f"date,sub({handover.CLOSING})", "lt", 0, "}")
 
 
 def _abort_on_close(listener: Listener) -> Iterator[Line]:
@@ -274,6 +320,11 @@ def _agent_check(timers: Timers, listener: Listener) -> Line:
 def _maxconn(listener: Listener) -> Line:
     """5.2 maxconn: in HTTP mode it limits requests. Health checks do not count."""
     return ("maxconn", listener.at_once) if listener.at_once else ()
+
+
+def _slowstart(timers: Timers, listener: Listener) -> Line:
+    """5.2 slowstart: the weight and ``maxconn`` of a server that was down grow over this time."""
+    return ("slowstart", _ms(timers, "haproxy.api.slowstart")) if listener.mode == "http" else ()
 
 
 def _on_failure(timers: Timers) -> Line:
