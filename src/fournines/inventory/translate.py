@@ -7,7 +7,13 @@ from pathlib import Path
 
 from fournines.cluster.topology import COMPUTE, CONTROLLER, GATEWAY, ROLES, STORAGE
 from fournines.inventory.addressing import MISSING, Resolver, add_addresses
-from fournines.inventory.customizing import add_certificates, add_interfaces, add_ldap_domains, add_options, relative
+from fournines.inventory.customizing import (
+    add_certificates,
+    add_interfaces,
+    add_ldap_domains,
+    add_options,
+    relative,
+)
 from fournines.inventory.deployment import RELEASES, SERVICES, Deployment, ipv4
 from fournines.inventory.notes import Topic
 from fournines.inventory.writer import Outline

@@ -10,6 +10,10 @@ from dataclasses import dataclass
 from fournines.blueprint.predicate import Evaluation
 from fournines.blueprint.snapshot import Snapshot
 
+USAGE = "api.hypervisor usage"
+"""Its rows have ``USAGE_FIELDS``."""
+USAGE_FIELDS = ("hypervisor_hostname", "state", "status", "memory_mb", "memory_mb_used", "vcpus",
+                "vcpus_used")
 HYPERVISORS, NETWORK_AGENTS = "api.hypervisors", "api.network_agents"
 
 

@@ -20,10 +20,10 @@ from fournines.blueprint.steps import Gate, On, Step, restart_of
 from fournines.cluster.topology import Node
 from fournines.layers import backends
 from fournines.layers.api import records, settings
-from fournines.layers.api.services import chosen, keystone, neutron
+from fournines.layers.api.services import chosen, keystone, neutron, nova
 from fournines.layers.api.services.service import ApiService, Registry
 from fournines.layers.layer import Site
-from fournines.layers.service_registry import Registered
+from fournines.layers.service_registry import USAGE, USAGE_FIELDS, Registered
 from fournines.layers.shipped_library import script
 
 SCRIPT = "/usr/lib/fournines/cloud_records.py"
@@ -96,6 +96,11 @@ def probes(site: Site) -> Iterator[Probe]:
         yield Probe(registry.probe,
                     {node.name: list_request(site, node, service, registry) for node in nodes},
                     partial(parse_registry, registry.key), costly=True)
+    if "compute" in site.cluster.layers:
+        usage = Registry(USAGE, "/v2.1/os-hypervisors/detail", "hypervisors", USAGE_FIELDS,
+                         headers={"OpenStack-API-Version": "compute 2.53"})
+        yield Probe(USAGE, {node.name: list_request(site, node, nova.SERVICE, usage) for node in nodes[:2]},
+                    rows, costly=True)   # two controllers suffice for a warning
     if "ovn" in site.cluster.layers:
         subnets = Registry(SUBNETS, "/v2.0/subnets?router:external=true", "subnets", _SUBNET_FIELDS)
         yield Probe(SUBNETS,

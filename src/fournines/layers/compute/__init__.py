@@ -14,7 +14,18 @@ from fournines.errors import ClusterFileError
 from fournines.findings import Finding, Severity
 from fournines.layers import backends, remote_nodes
 from fournines.layers.availability import HYPERVISORS, ModelService, Tier, Way
-from fournines.layers.compute import artifacts, encryption, hardware, health, host_preparation, identity, migration, ports, telemetry
+from fournines.layers.compute import (
+    artifacts,
+    encryption,
+    hardware,
+    health,
+    host_preparation,
+    identity,
+    migration,
+    ports,
+    spare_capacity,
+    telemetry,
+)
 from fournines.layers.compute.spec import ComputeSpec
 from fournines.layers.layer import Layer, Site
 from fournines.layers.lifecycle import Below, Daemon, Lifecycle, Reset, Restore, Skip, Stop, Upgrade
@@ -107,7 +118,7 @@ def _contribute(site: Site) -> Contribution:
         probes=(*health.probes(nodes), *encryption.probes(site, nodes), *identity.probes(joining),
                 *telemetry.probes(site.cluster, nodes), *host_preparation.probes(site.cluster)),
         invariants=(*health.invariants(site, nodes), *telemetry.invariants(site.cluster, nodes),
-                    *host_preparation.invariants(site.cluster)),
+                    *host_preparation.invariants(site.cluster), spare_capacity.invariant(site.cluster, spec)),
         members=(health.members(site, nodes),))
 
 

@@ -15,9 +15,10 @@ from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.steps import Gate, Meter, On, Step
 from fournines.cluster.topology import COMPUTE
 from fournines.layers.api import nova_host
+from fournines.layers.api.lifecycle.unmovable import unmovable
 from fournines.layers.layer import Site
 
-HOST = "api.compute"
+HOST, UNMOVABLE = "api.compute", "api.unmovable instances"
 _TASKS_S, _MIGRATED_S = 1800.0, 4 * 3600.0   # for each instance. Nova itself aborts a migration that hangs
 
 
@@ -34,6 +35,9 @@ class NovaHost:
     """The IDs of its instances that have a task, such as a build or a migration."""
     instances: tuple[str, ...]
     """Those, and the ones that run or are paused."""
+    target_names: tuple[str, ...] = ()
+    needs: tuple[tuple[str, str], ...] = ()
+    """Pairs of an instance and something that limits where it can migrate."""
 
 
 def parse_host(reply: JsonValue) -> NovaHost:
@@ -41,7 +45,8 @@ def parse_host(reply: JsonValue) -> NovaHost:
     try:
         said = json.loads(str(reply["stdout"]) if isinstance(reply, dict) else "")
         return NovaHost(bool(said["enabled"]), bool(said["drained"]), int(said["targets"]),
-                        tuple(said["busy"]), tuple(said["instances"]))
+                        tuple(said["busy"]), tuple(said["instances"]), tuple(said.get("target_names", ())),
+                        tuple(map(tuple, said.get("needs", ()))))
     except (ValueError, KeyError, TypeError) as problem:
         raise Unreadable(f"not the state of a compute: {problem}") from None
 
@@ -70,6 +75,17 @@ def _is_hypervisor(site: Site, node: str) -> bool:
     return "compute" in site.cluster.layers and site.cluster.node(node).has(COMPUTE)
 
 
+def _all_can_move(site: Site, node: str) -> Work:
+    def parse(reply: JsonValue) -> str:
+        host = parse_host(reply)
+        return "; ".join(unmovable(site.cluster, node, host.needs, host.target_names))
+
+    can_move = Invariant(f"every instance of {node} can migrate live",
+                         FirstKnown(site.controllers, Fact(UNMOVABLE, desired="")),
+                         "stop or shelve those instances, or move them with openstack server migrate")
+    return Work(probes=(Probe(UNMOVABLE, _requests(site, "facts", node), parse),), requires=(can_move,))
+
+
 def drain(site: Site, node: str) -> Work:
     """Stopped instances stay, and cannot be started while the node is down."""
     if not _is_hypervisor(site, node):
@@ -80,7 +96,7 @@ def drain(site: Site, node: str) -> Work:
     room = Invariant(f"another compute can take the instances of {node}",
                      Either((empty, FirstKnown(site.controllers, Fact(HOST, "targets", Test.GE, 1)))),
                      "resume or enable another compute: openstack compute service list")
-    work = Work(probes=_probes(site, node), requires=(room,))
+    work = Work(probes=_probes(site, node), requires=(room,)) + _all_can_move(site, node)
     for part in (
         _step(site, node, "disable", "disable the compute service", "Nova schedules no instance to it",
               unless=_has(site, "enabled", False)),

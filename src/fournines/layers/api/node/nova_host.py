@@ -63,6 +63,10 @@ class Host:
                 "drained": self._service["disabled_reason"] == REASON,
                 "targets": sum((each["status"], each["state"]) == ("enabled", "up") for each in self._others),
                 "busy": busy,
+                "target_names": [other["host"].partition(".")[0] for other in self._others
+                                 if (other["status"], other["state"]) == ("enabled", "up")],
+                "needs": [(server["id"], need) for server in filter(_runs, servers)
+                          for need in _needs(server)],
                 "instances": [each["id"] for each in servers if each["id"] in busy or _runs(each)]}
 
     def _takes_instances(self) -> bool:
@@ -122,6 +126,21 @@ class Host:
 
 def _runs(server: Json) -> bool:
     return server["OS-EXT-STS:power_state"] in (RUNNING, PAUSED)
+
+
+def _needs(server: Json) -> list[str]:
+    """What limits the computes to which it can migrate live, as far as its flavor tells."""
+    specs = server.get("flavor", {}).get("extra_specs", {})
+    needs = {"a PCI device": "pci_passthrough:alias" in specs,
+             "encrypted memory": specs.get("hw:mem_encryption", "").lower() == "true",
+             "its rescue disk": server.get("OS-EXT-STS:vm_state") == "rescued",
+             "dedicated CPUs": specs.get("hw:cpu_policy") in ("dedicated", "mixed")}
+    for key in specs:
+        scope, _, group = key.partition(":")
+        if scope == "aggregate_instance_extra_specs":
+            needs[f"the group {group}"] = True
+    needs["huge pages"] = specs.get("hw:mem_page_size", "any") not in ("any", "small", "4", "4KB")
+    return [need for need, applies in needs.items() if applies]
 
 
 def _held(url: str, token: str) -> list[str]:
