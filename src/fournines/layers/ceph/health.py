@@ -368,7 +368,7 @@ def invariants(ceph: Topology, pools: Iterable[str], has_users: Predicate) -> tu
                      f"apply keeps a pool's settings. Use ceph osd pool set POOL with size {REPLICAS}, "
                      f"min_size {MIN_SIZE} or crush_rule {ceph.rule}; that moves data",
                      Severity.WARNING)] if pools else []),
-        Invariant(str(has_users), reported(has_users), "run fournines apply"),
+        Invariant(str(HasUsers(())), reported(has_users), "run fournines apply"),
     )
 
 

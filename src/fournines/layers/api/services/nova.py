@@ -18,7 +18,7 @@ from fournines.cluster.specs.compute_hardware import pci_aliases, scheduler_filt
 from fournines.cluster.topology import COMPUTE, Cluster, Node
 from fournines.layers import backends, oslo, service_registry
 from fournines.layers.api import settings, units, uwsgi
-from fournines.layers.api.services import flavors, work
+from fournines.layers.api.services import flavors, keystone, work
 from fournines.layers.api.services.service import (
     ApiRecords,
     ApiService,
@@ -148,7 +148,8 @@ def _aggregates(site: Site) -> tuple[ApiRecords, ...]:
 
 def _records(site: Site) -> tuple[ApiRecords, ...]:
     """An API that restarts would not answer, so the steps wait for that."""
-    after_restart = (replace(records, needs=(*records.needs, restart_of("api", UNIT)))
+    restarts = (restart_of("api", keystone.UNIT), restart_of("api", UNIT))
+    after_restart = (replace(records, needs=(*records.needs, *restarts))
                      for records in (*_aggregates(site), *flavors.records(site.cluster)))
     return (*_zones(site), *after_restart)
 
