@@ -45,7 +45,7 @@ groups:
     config:
       nova:
         DEFAULT: {reserved_host_memory_mb: 4096}
-        compute: {cpu_dedicated_set: 4-31}
+    hardware: {dedicated_cpus: 4-31}
 layers:
   host:
     time_servers: [ntp1.example.org, ntp2.example.org]
@@ -66,17 +66,15 @@ layers:
       physnet2: {interface: bond1, vlans: 100-199}
   api:
     services: [keystone, glance, placement, nova, neutron, cinder]
+    standard_flavors: true
     volume_backups: {}          # into the pool backups
-  compute: {}
+  compute:
+    hardware: {cpu_model: Cascadelake-Server-noTSX}
 config:
   keystone:
     token: {expiration: 7200}
   nova:
     DEFAULT: {cpu_allocation_ratio: 4.0, reserved_host_memory_mb: 8192}
-    libvirt: {cpu_mode: custom, cpu_models: [Cascadelake-Server-noTSX]}
-    filter_scheduler:           # Nova's defaults, and the filter for dedicated CPUs
-      enabled_filters: [ComputeFilter, ComputeCapabilitiesFilter, ImagePropertiesFilter,
-                        ServerGroupAntiAffinityFilter, ServerGroupAffinityFilter, NUMATopologyFilter]
   neutron:
     quotas: {quota_floatingip: 5}
   cinder:

@@ -11,6 +11,7 @@ from types import SimpleNamespace
 from fournines.drills.catalog import NAMED
 from golden.rendering import blueprint
 from lab.cloud import create_instance
+from lab.typical_site.tutorial import FIRST_TENANT
 
 ROOT = Path(__file__).resolve().parents[2]
 TUTORIAL = (ROOT / "docs" / "tutorial" / "first-instance.md").read_text(encoding="utf-8")
@@ -39,7 +40,7 @@ def test_the_tutorial_creates_the_instance_as_the_lab_does(tmp_path):
     _lookup, *creating = (
         [word for word in words[words.index("openstack") + 1:] if word != "-fjson"]
         for words in lab.commands if "openstack" in words)
-    assert tutorial_commands("openstack") == creating
+    assert tutorial_commands("openstack") == [*creating, *map(str.split, FIRST_TENANT)]
     assert ["lab", "guest-image"] in lab.commands
     assert ["lab", "guest-image"] in tutorial_commands("fournines")
     [login] = tutorial_commands("ssh")

@@ -34,7 +34,8 @@ def test_an_example_passes_without_a_warning(folder, name, capsys):
 
 
 @pytest.mark.parametrize("name", NAMES)
-def test_an_example_is_encrypted_and_closed_and_compiles_with_real_secrets(folder, name):
+def test_an_example_is_encrypted_and_closed_and_compiles_with_real_secrets(folder, name, monkeypatch):
+    monkeypatch.setenv("FOURNINES_SECRET_LDAP_CORP", "made-up-password")
     opened = api.load(folder / name)
     assert opened.cluster.tls.backends
     assert "firewall" in opened.cluster.layers

@@ -1,4 +1,4 @@
-# Ceph on two containers and the virtual machine vm1, which has a disk and a bond with VLANs.
+# Ceph on two containers and the virtual machine vm1, which has two disks and a bond with VLANs.
 cluster: virtualtest
 release: 2026.1
 recovery: {recover_within: 30s}
@@ -16,5 +16,6 @@ layers:
   ceph:
     file_size: 10GiB
     node_devices: {vm1: [/dev/sdb]}
+    node_db_devices: {vm1: [/dev/sdc]}
     clients:
       - {user: tester, pools: [volumes], nodes: [ctl1], group: root}

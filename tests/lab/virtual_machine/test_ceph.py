@@ -89,7 +89,13 @@ def test_a_failed_disk_does_not_block_apply_and_is_replaced(plane: ControlPlane)
         said = plane.run("lab", "disk", "vm1", "/dev/sdb", verb)
         assert said.code == 0, said.out + said.err
 
-    former = disks().keys()
+    def db_volume() -> str:
+        [osd] = (osd for osd in ceph(plane, "osd metadata") if osd["hostname"] == "vm1")
+        assert osd["bluefs_dedicated_db"] == "1"
+        [name] = on(plane.lab, "vm1", "lvs", "--noheadings", "--options=lv_name", "@ceph.type=db").split()
+        return name
+
+    former, former_db = disks().keys(), db_volume()
     lab_disk("pull")
     wait_for(lambda: len(disks()) < len(former), "the disk is gone")
     # The OSD notices at this write, which ends when the other two have taken over.
@@ -119,6 +125,7 @@ def test_a_failed_disk_does_not_block_apply_and_is_replaced(plane: ControlPlane)
 
     plane.wait_healthy()
     assert ceph(plane, "osd stat")["num_osds"] == 3
+    assert db_volume() != former_db
     assert verify(plane, FAILED_DISK)[1]["holds"] is True
     assert on(plane.lab, "ctl1", "sh", "-ec", "rados -p volumes get kept - | sha256sum; "
               "rados -p volumes rm kept") == digest

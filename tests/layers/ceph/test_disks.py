@@ -20,7 +20,7 @@ from fournines.blueprint.snapshot import Snapshot
 from fournines.errors import Refused
 from fournines.layers.ceph import backup, health, procedures
 from fournines.layers.ceph.node import ceph_setup, wipe_disk
-from fournines.layers.node import osd_volumes
+from fournines.layers.node import db_volumes, osd_volumes
 from fournines.layers.node.osd_volumes import Osd
 from fournines.nodes.fake import FakeNode
 
@@ -269,3 +269,34 @@ def test_the_modules_start_only_after_existing_data_are_held_in_place(cloud):
     earlier = health.ClusterState(True, True, "", True, "", {}, (), {}, ())   # from a released script
     seen = Snapshot({"ctl1": {health.CLUSTER: earlier}}, {})
     assert blueprint.step(procedures.HOLD).unless.evaluate(seen, "ctl1").truth is False
+
+
+@pytest.fixture
+def db_rows(host, monkeypatch):
+    """What vgs and lvs report."""
+    rows = {"vg": [], "lv": []}
+    monkeypatch.setattr(db_volumes, "tool", lambda *argv: json.dumps({"report": [rows]})
+                        if argv[0] in ("vgs", "lvs") else host.tool(*argv))
+    return rows
+
+
+def test_a_replaced_osd_frees_only_its_own_db(host, db_rows):
+    group = {"vg_name": "fast", "vg_tags": "fournines.db=ours"}
+    db_rows["vg"].append({**group, "vg_extent_size": "4", "vg_extent_count": "101", "vg_free_count": "51",
+                          "lv_count": "1"})
+    for osd in (ONE, TWO):
+        db_rows["lv"].append({**group, "lv_name": f"osd-db-{osd}", "lv_tags": f"ceph.osd_fsid={osd.uuid}"})
+    db_rows["lv"].append({"vg_name": "foreign", "vg_tags": "", "lv_name": "osd-db-a", "lv_tags": ""})
+    host.disks["/dev/xb"], host.in_cluster = "blank", (TWO,)
+    assert ceph_setup.main(["replace-osd", *ONE, "ours", "/dev/xb", "--db=/dev/renamed", "--db-slots=2"]) == 0
+    remove, allocate, create, _ = host.changes
+    assert remove == "lvremove --yes fast/osd-db-osd.1"
+    assert "--extents 50" in allocate
+    assert create.endswith(f"--data /dev/xb --block.db fast/{allocate.split()[-2]}")
+
+
+def test_a_used_db_device_stops_everything(host, db_rows, capsys):
+    host.disks.update({"/dev/xb": "blank", "/dev/xc": SYSTEM})
+    assert ceph_setup.main(["create-osds", "ours", "/dev/xb", "--db=/dev/xc"]) == 1
+    assert "/dev/xc holds data" in capsys.readouterr().err
+    assert host.changes == []
