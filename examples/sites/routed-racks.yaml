@@ -46,5 +46,6 @@ layers:
     tunnel_network: tunnel
   api:
     services: [keystone, glance, placement, nova, neutron, cinder]
+    standard_flavors: true
     volume_backups: {}          # into the pool backups
   compute: {}

@@ -77,6 +77,8 @@ layers:
   api:
     services: [keystone, glance, placement, nova, neutron, cinder, horizon]
     volume_backups: {}
+    quotas: {}
+    scratch: {}
     ldap_domains:
       corp:
         urls: ["ldaps://ldap1.example.org", "ldaps://ldap2.example.org"]

@@ -247,7 +247,7 @@ def test_services_are_deployed_or_listed_first():
     lines = skipped.splitlines()
     assert [re.search(r"service (\w+)", line)[1] for line in lines[:2]] == ["magnum", "aodh"]
     assert lines[-2:] == ["globals.yml:2: x", "globals.yml:1: docker_registry"]
-    assert "globals.yml:4: enable_neutron_provider_networks" in skipped
+    assert cluster.layers["ovn"].external_instances
 
 
 def test_conf_d_is_merged_key_by_key():
@@ -307,3 +307,46 @@ def test_any_text_stays_text(text):
     outline.put(("a", text), [text], text)
     assert YAML(typ="safe", pure=True).load("\n".join(line for _, line in outline.lines())) == {
         "a": {text: [text]}}
+
+
+def append(path, text):
+    Path(path).write_text(Path(path).read_text() + text)
+
+
+def test_an_ldap_domain_is_translated_without_its_password():
+    write({"hosts": CONTROL, "globals.yml": VIP, "config/keystone/domains/keystone.Staff.conf": (
+        "[identity]\ndriver = ldap\n[ldap]\nurl = ldap://a.test/,ldap://b.test\nsuffix = dc=test\n"
+        "user = cn=reader,dc=test\npassword = made-up\nuse_tls = True\n")})
+    cluster, skipped = translated("hosts")
+    domain = cluster.layers["api"].ldap_domains["staff"]
+    assert (domain.urls, domain.users) == (("ldap://a.test", "ldap://b.test"), "ou=Users,dc=test")
+    assert domain.is_encrypted
+    assert "ldap.staff" in skipped
+    assert "made-up" not in Path("cluster.yaml").read_text()
+
+
+def test_the_cpu_settings_and_ldap_of_openstack_ansible():
+    shutil.copytree(HERE / "openstack_deploy", "site")
+    append("site/user_variables.yml", "nova_cpu_mode: host-passthrough\n"
+           "keystone_ldap: {staff: {url: 'ldaps://a.test', user_tree_dn: 'dc=test'}}\n")
+    cluster, _ = translated("site/openstack_user_config.yml")
+    assert {option.name: option.value.items for option in cluster.config}["cpu_mode"] == ("host-passthrough",)
+    assert cluster.layers["api"].ldap_domains["staff"].users == "dc=test"
+
+
+def test_the_db_devices_and_storage_network_of_osism():
+    shutil.copytree(HERE / "osism", "site")
+    append("site/environments/configuration.yml", "public_network: 10.77.0.0/24\n"
+           "ceph_osd_devices: {sdb: {db_pv: nvme0n1}, sdc: {db_pv: nvme0n1}}\n")
+    ceph = translated("site/inventory")[0].layers["ceph"]
+    assert (ceph.db_devices, ceph.public_network) == (("/dev/nvme0n1",), "storage")
+
+
+def test_a_second_external_network_of_kayobe():
+    shutil.copytree(HERE / "kayobe", "site")
+    append("site/networks.yml", "external_net_names: [first, campus]\nfirst_interface: eno8\n"
+           "campus_interface: eno9\ncampus_cidr: 10.77.0.0/24\ncampus_gateway: 10.77.0.1\n"
+           "campus_neutron_allocation_pool_start: 10.77.0.5\ncampus_neutron_allocation_pool_end: 10.77.0.9\n")
+    ovn = translated("site/inventory")[0].layers["ovn"]
+    assert ovn.external_networks["physnet2"].floating_range == "10.77.0.5-10.77.0.9"
+    assert ovn.provider_networks["physnet2"].interface == "eno9"

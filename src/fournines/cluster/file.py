@@ -13,7 +13,7 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from ipaddress import IPv4Address
 from pathlib import Path as FilePath
-from typing import cast
+from typing import Any, cast
 
 from pydantic import ValidationError
 
@@ -78,7 +78,7 @@ def load(path: FilePath, specs: Mapping[str, type]) -> Cluster:
         raise _refusal(path, document, problems)
     cluster = _cluster(model, draft)
     cluster = replace(cluster, wheels=with_files_in(path.parent, cluster.wheels),
-                      folder=str(path.parent.absolute()))
+                      layers=_with_images_in(path.parent, cluster.layers))
     if refused := [*usage_errors(cluster), *tls_errors(cluster)] or _wrong_certificates(cluster, path):
         raise _refusal(path, document, refused)
     policies, unread = read_policies(cluster, model.policies, path.parent)
@@ -133,6 +133,13 @@ def _path_of(finding: Finding, settings: Mapping[str, Path]) -> Path:
         return ("nodes",)
     inside = (f"{name}.{word}" for word in re.findall(r"\w+", finding.summary) if name == finding.where)
     return settings[next((each for each in inside if each in settings and name != "layers"), name)]
+
+
+def _with_images_in(folder: FilePath, layers: Mapping[str, Any]) -> Mapping[str, object]:
+    """With the path of each public image taken as relative to the folder."""
+    images = {name: replace(image, path=str(folder.absolute() / image.path)) if image.path else image
+              for name, image in getattr(layers.get("api"), "images", {}).items()}
+    return {**layers, "api": replace(layers["api"], images=images)} if images else layers
 
 
 def _wrong_certificates(cluster: Cluster, path: FilePath) -> list[Problem]:

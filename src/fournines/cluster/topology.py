@@ -205,8 +205,6 @@ class Cluster:
     """The names of the groups of nodes."""
     aggregates: tuple[str, ...] = ()
     """Those that are host aggregates."""
-    folder: str = field(default="", compare=False)
-    """The directory of the cluster file."""
 
     @cached_property
     def platform(self) -> Platform:

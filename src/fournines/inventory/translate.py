@@ -5,6 +5,7 @@ from __future__ import annotations
 import filecmp
 from pathlib import Path
 
+from fournines.cluster.specs import BACKUP_USER
 from fournines.cluster.topology import COMPUTE, CONTROLLER, GATEWAY, ROLES, STORAGE
 from fournines.inventory.addressing import MISSING, Resolver, add_addresses
 from fournines.inventory.customizing import (
@@ -125,6 +126,9 @@ def _layers(outline: Outline, deployment: Deployment, services: list[str], direc
     layer("api", "the OpenStack services", services=services, region=deployment.region,
           workers=_number(deployment.workers), notifications="ceilometer" in services,
           standard_flavors="nova" in services)
+    if "glance" in services:
+        outline.put(("layers", "api", "quotas"), {}, "limits for each project's images and other records")
+        outline.put(("layers", "api", "scratch"), {}, "bounded room for staged and converted images")
     if "cinder" in services and deployment.volume_backups:
         outline.put(("layers", "api", "volume_backups"), {}, "in Ceph's pool backups")
     if "designate" in services and (deployment.name_servers or not deployment.has_public_name):
@@ -155,6 +159,9 @@ def _external_ceph(outline: Outline, deployment: Deployment, services: list[str]
         deployment.inputs.skip_file(Topic.OPTIONS, path, "this keyring", "copy it to keyrings of layer ceph")
     users = [name for name in ("glance", "cinder", "nova", "gnocchi") if name in services
              and not (name == "nova" and deployment.local_disks)]
+    if "cinder" in services and deployment.volume_backups:
+        outline.put((*key, "users", BACKUP_USER), BACKUP_USER)
+        users.append(BACKUP_USER)
     outline.put((*key, "keyrings"), "ceph",
                 todo=f"copy ceph.client.USER.keyring there for {', '.join(users)}")
 

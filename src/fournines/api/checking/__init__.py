@@ -69,7 +69,7 @@ def _lost_wheels(opened: Opened) -> Iterator[Finding]:
 def _lost_images(opened: Opened) -> Iterator[Finding]:
     """A warning, because only the apply that creates an image needs its file."""
     for name, image in getattr(opened.cluster.layers.get("api"), "images", {}).items():
-        if image.path and not os.path.isfile(Path(opened.cluster.folder, image.path)):
+        if image.path and not os.path.isfile(image.path):
             yield Finding(Severity.WARNING, f"{image.path} is no file, so image {name} cannot be created",
                           "copy the file there, or correct the path", where=f"layers.api.images.{name}.path")
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-from pathlib import PurePath
 from urllib.parse import urlsplit
 
 from fournines.blueprint.contribution import Contribution, Invariant
@@ -46,7 +45,7 @@ def _requests(site: Site, node: Node, name: str, image: Image) -> tuple[Request,
         "image": {**properties, "name": name, "container_format": "bare",
                   "disk_format": "raw" if "ceph" in cluster.layers else image.format}}
     return (Run(("rm", "-rf", _DIRECTORY), timeout_s=_SEEN_S), Run(("mkdir", "-p", "-m700", _DIRECTORY)),
-            *((SendFile(str(PurePath(cluster.folder, image.path)), _DIRECTORY),) if image.path else ()),
+            *((SendFile(image.path, _DIRECTORY),) if image.path else ()),
             *run_once("api", "public_image.py", stdin=json.dumps(arguments), timeout_s=_CREATED_S))
 
 
