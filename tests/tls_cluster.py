@@ -74,5 +74,5 @@ def write_site_files(folder: Path) -> None:
         (folder / name).mkdir()
     write_own(folder / "certs")
     (folder / "ceph/ceph.conf").write_text("[global]\nmon_host = 10.10.0.201 10.10.0.202 10.10.0.203\n")
-    for user in ("glance", "cinder", "nova"):
+    for user in ("glance", "cinder", "cinder-backup", "nova"):
         (folder / f"ceph/ceph.client.{user}.keyring").write_text(f"[client.{user}]\nkey = {user}-key\n")

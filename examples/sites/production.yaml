@@ -3,7 +3,7 @@
 #   certs/cloud.pem   the certificate for cloud.example.org, followed by its chain
 #   certs/cloud.key   its private key
 #   certs/root.pem    the root of its chain; with a public CA, remove ca below instead
-#   ceph/             ceph.conf, and ceph.client.USER.keyring for the users glance, cinder and nova
+#   ceph/             ceph.conf, and ceph.client.USER.keyring for the users glance, cinder, cinder-backup and nova
 #   policy/nova.yaml  the policy rules of Nova that differ from its defaults
 cluster: production
 release: 2026.1
@@ -58,7 +58,7 @@ layers:
   loadbalancer: {}
   etcd: {}
   ceph:
-    external: {config: ceph/ceph.conf, keyrings: ceph}
+    external: {config: ceph/ceph.conf, keyrings: ceph, users: {cinder-backup: cinder-backup}}
   ovn:
     floating_range: 203.0.113.20-203.0.113.250
     tunnel_network: tunnel
@@ -67,6 +67,8 @@ layers:
   api:
     services: [keystone, glance, placement, nova, neutron, cinder]
     standard_flavors: true
+    quotas: {}
+    scratch: {}
     volume_backups: {}          # into the pool backups
   compute:
     hardware: {cpu_model: Cascadelake-Server-noTSX}

@@ -47,5 +47,7 @@ layers:
   api:
     services: [keystone, glance, placement, nova, neutron, cinder]
     standard_flavors: true
+    quotas: {}
+    scratch: {}
     volume_backups: {}          # into the pool backups
   compute: {}

@@ -14,7 +14,7 @@ import pytest
 
 from fournines.blueprint.requests import SendFile
 from fournines.engine import execute_step
-from fournines.layers.api.node import public_image
+from fournines.layers.api.housekeeping.node import public_image
 from fournines.layers.node.openstack_rest import Refusal
 
 DISK = b"boot" * (5 << 18)

@@ -157,8 +157,8 @@ def _external_ceph(outline: Outline, deployment: Deployment, services: list[str]
                                         "all services use one ceph.conf")
     for path in deployment.ceph_keyrings:
         deployment.inputs.skip_file(Topic.OPTIONS, path, "this keyring", "copy it to keyrings of layer ceph")
-    users = [name for name in ("glance", "cinder", "nova", "gnocchi") if name in services
-             and not (name == "nova" and deployment.local_disks)]
+    users: list[str] = [name for name in ("glance", "cinder", "nova", "gnocchi") if name in services
+                        and not (name == "nova" and deployment.local_disks)]
     if "cinder" in services and deployment.volume_backups:
         outline.put((*key, "users", BACKUP_USER), BACKUP_USER)
         users.append(BACKUP_USER)

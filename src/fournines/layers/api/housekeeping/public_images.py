@@ -46,7 +46,8 @@ def _requests(site: Site, node: Node, name: str, image: Image) -> tuple[Request,
                   "disk_format": "raw" if "ceph" in cluster.layers else image.format}}
     return (Run(("rm", "-rf", _DIRECTORY), timeout_s=_SEEN_S), Run(("mkdir", "-p", "-m700", _DIRECTORY)),
             *((SendFile(image.path, _DIRECTORY),) if image.path else ()),
-            *run_once("api", "public_image.py", stdin=json.dumps(arguments), timeout_s=_CREATED_S))
+            *run_once("api.housekeeping", "public_image.py", stdin=json.dumps(arguments),
+                      timeout_s=_CREATED_S))
 
 
 def contribute(site: Site) -> Contribution:

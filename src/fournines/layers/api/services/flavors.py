@@ -13,7 +13,7 @@ from fournines.layers.api import settings
 from fournines.layers.api.services.service import ApiRecords
 from fournines.layers.api.specs.offerings import Flavor, property_text
 
-# CPUs, GiB of memory, and the disk of the recommended variant. The standard's two flavors with an SSD promise
+# CPUs, GiB of memory, and the disk of the recommended variant. The standard's two flavors with an SSD require
 # a latency that the cluster file says nothing about, so they are left out.
 _STANDARD = (("1L", 1, 5), ("1V", 2, 5), ("1V", 4, 10), ("1V", 8, 20), ("2V", 4, 10), ("2V", 8, 20),
              ("2V", 16, 50), ("4V", 8, 20), ("4V", 16, 50), ("4V", 32, 100), ("8V", 16, 50), ("8V", 32, 100),
