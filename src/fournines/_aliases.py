@@ -5,6 +5,7 @@ One entry per line, under the comment for its package. Paths are relative to ``f
 
 # Old module: new module. For a moved package, list the package and each of its modules.
 MODULES = {
+    "layers.ceph.timers": "cluster.timers.ceph",
     # artifacts
     # audit
     "audit.judge": "audit.evaluate",

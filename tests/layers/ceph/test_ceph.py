@@ -12,11 +12,11 @@ from fournines.api.context import open_cluster
 from fournines.blueprint.snapshot import Absent, Gone, Snapshot
 from fournines.cluster.identity import identity_file
 from fournines.cluster.secrets import open_store
+from fournines.cluster.timers.ceph import detection
 from fournines.engine import graph
 from fournines.errors import ClusterFileError, SecretsError
 from fournines.layers.ceph import existing_data, health, procedures
 from fournines.layers.ceph.existing_data import DATA, CephData, NoOtherCluster
-from fournines.layers.ceph.timers import detection
 
 FILE = """
 cluster: store

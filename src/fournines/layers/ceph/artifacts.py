@@ -9,9 +9,9 @@ from dataclasses import asdict
 from fournines.artifacts import systemd
 from fournines.artifacts.document import Scalar, notice, text_of, writable
 from fournines.blueprint.files import NodeDirectory, NodeFile
+from fournines.cluster.timers.ceph import detection
 from fournines.cluster.topology import Cluster, Node
 from fournines.layers.ceph import users
-from fournines.layers.ceph.timers import detection
 from fournines.layers.ceph.topology import MIN_SIZE, REPLICAS, Topology
 from fournines.layers.layer import Site
 from fournines.layers.shipped_library import library, script
