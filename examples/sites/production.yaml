@@ -3,7 +3,7 @@
 #   certs/cloud.pem   the certificate for cloud.example.org, followed by its chain
 #   certs/cloud.key   its private key
 #   certs/root.pem    the root of its chain; with a public CA, remove ca below instead
-#   ceph/             ceph.conf, and ceph.client.USER.keyring for the users glance, cinder and nova
+#   ceph/             ceph.conf, and ceph.client.USER.keyring for the users glance, cinder, cinder-backup and nova
 #   policy/nova.yaml  the policy rules of Nova that differ from its defaults
 cluster: production
 release: 2026.1
@@ -45,7 +45,7 @@ groups:
     config:
       nova:
         DEFAULT: {reserved_host_memory_mb: 4096}
-        compute: {cpu_dedicated_set: 4-31}
+    hardware: {dedicated_cpus: 4-31}
 layers:
   host:
     time_servers: [ntp1.example.org, ntp2.example.org]
@@ -58,7 +58,7 @@ layers:
   loadbalancer: {}
   etcd: {}
   ceph:
-    external: {config: ceph/ceph.conf, keyrings: ceph}
+    external: {config: ceph/ceph.conf, keyrings: ceph, users: {cinder-backup: cinder-backup}}
   ovn:
     floating_range: 203.0.113.20-203.0.113.250
     tunnel_network: tunnel
@@ -66,17 +66,17 @@ layers:
       physnet2: {interface: bond1, vlans: 100-199}
   api:
     services: [keystone, glance, placement, nova, neutron, cinder]
+    standard_flavors: true
+    quotas: {}
+    scratch: {}
     volume_backups: {}          # into the pool backups
-  compute: {}
+  compute:
+    hardware: {cpu_model: Cascadelake-Server-noTSX}
 config:
   keystone:
     token: {expiration: 7200}
   nova:
     DEFAULT: {cpu_allocation_ratio: 4.0, reserved_host_memory_mb: 8192}
-    libvirt: {cpu_mode: custom, cpu_models: [Cascadelake-Server-noTSX]}
-    filter_scheduler:           # Nova's defaults, and the filter for dedicated CPUs
-      enabled_filters: [ComputeFilter, ComputeCapabilitiesFilter, ImagePropertiesFilter,
-                        ServerGroupAntiAffinityFilter, ServerGroupAffinityFilter, NUMATopologyFilter]
   neutron:
     quotas: {quota_floatingip: 5}
   cinder:

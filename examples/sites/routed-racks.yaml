@@ -46,5 +46,8 @@ layers:
     tunnel_network: tunnel
   api:
     services: [keystone, glance, placement, nova, neutron, cinder]
+    standard_flavors: true
+    quotas: {}
+    scratch: {}
     volume_backups: {}          # into the pool backups
   compute: {}
