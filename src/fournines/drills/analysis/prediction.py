@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
-from fournines.cluster.timers import Chain, Timers, derive
+from fournines.cluster.timers import Chain, Timers, data_path, derive
 from fournines.cluster.timers.chains import AMQP as PUBLISHER
 from fournines.cluster.timers.chains import API, ONE_KEYSTONE, VIP
 from fournines.cluster.timers.chains import SQL_NEW as NEW
@@ -18,10 +18,13 @@ from fournines.drills.analysis.predicted_gap import PredictedGap, gap_of_chain
 from fournines.drills.analysis.spec import Spec
 from fournines.drills.model.settings import (
     AMQP,
+    IMAGES,
     KEYSTONE,
+    PING,
     SQL_NEW,
     SQL_STANDING,
     TCP,
+    VOLUME,
     listing_path,
 )
 from fournines.errors import ClusterFileError
@@ -29,7 +32,8 @@ from fournines.layers.api.services import SERVICES
 
 CHAIN_PATHS: Mapping[str, tuple[str, ...]] = {
     SQL_STANDING: (STANDING,), SQL_NEW: (NEW,), AMQP: (PUBLISHER,), KEYSTONE: (API, ONE_KEYSTONE),
-    **{listing_path(service.title): (API,) for service in SERVICES if service.listing}, TCP: (VIP,)}
+    **{listing_path(service.title): (API,) for service in SERVICES if service.listing}, TCP: (VIP,),
+    VOLUME: (data_path.VOLUME_WRITE,), IMAGES: (data_path.UPLOAD,), PING: (data_path.FLOATING_IP,)}
 """For each client path, its names in the timer chains. A cluster has at most one of them."""
 NAMED = 5   # differing timers to name; the rest are counted
 
@@ -60,8 +64,8 @@ def derivation_of(spec: Spec) -> Derivation:
         said = "; ".join(str(finding) for finding in problem.findings)
         return Derivation(None, f"this version cannot derive timers for the recorded cluster: {said}")
     derived = {timer.name: timer.shown for timer in timers.values()}
-    other = sorted(name for name in derived.keys() | spec.timers.keys()
-                   if derived.get(name) != spec.timers.get(name))
+    # A timer that is newer than the run is no difference.
+    other = sorted(name for name in spec.timers or derived if derived.get(name) != spec.timers.get(name))
     if other:
         named = ", ".join(other[:NAMED]) + (f" and {len(other) - NAMED} more" if len(other) > NAMED else "")
         return Derivation(None, "this version derives other timers for the recorded cluster, which differ in "
