@@ -142,7 +142,7 @@ def test_verify_accepts_the_capabilities_of_an_earlier_version_and_apply_updates
     blueprint = build()
     step = blueprint.step(procedures.USERS)
     [holds] = (each.holds for each in blueprint.invariants if "its key and capabilities" in each.name)
-    [has_users] = holds.part.parts
+    has_users = holds.part.parts[0].parts[0]
     daemons = [each for each in has_users.digests
                if each.split()[0] not in {former.split()[0] for former in has_users.former}]
     blank = dict.fromkeys((field.name for field in dataclasses.fields(health.ClusterState)), ())
