@@ -103,7 +103,9 @@ class ComputeHardware:
 def by_compute(cluster: Cluster) -> dict[str, ComputeHardware]:
     """The settings of each compute."""
     spec: Any = cluster.layers.get("compute")   # a layer's spec, which this package cannot import
-    return {node.name: spec.hardware_of(node.name) for node in cluster.with_role(COMPUTE)} if spec else {}
+    if not hasattr(spec, "hardware_of"):
+        return {}
+    return {node.name: spec.hardware_of(node.name) for node in cluster.with_role(COMPUTE)}
 
 
 def pci_aliases(cluster: Cluster) -> tuple[str, ...]:
