@@ -97,6 +97,8 @@ class Step:
     """What tenants notice of it, for plans. Empty if other members take over."""
     pause: Mapping[str, Pause] = field(default_factory=dict)
     """By node: how its running jobs finish before the requests. Only for a member that is ready."""
+    vital: bool = False
+    """Its failure on a compute-only node stops the later steps on all nodes."""
 
 
 @dataclass(frozen=True, slots=True)

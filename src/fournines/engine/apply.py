@@ -260,8 +260,9 @@ class _Run:
             outcome = await self._attempt(action)
         self._record([action], outcome)
         if outcome is ActionOutcome.FAILED:
+            step = self._steps[action.step]
             # A step for one node only has then run nowhere, whichever node that was.
-            if action.node in self._blueprint.computes and self._steps[action.step].on is not On.FIRST:
+            if action.node in self._blueprint.computes and step.on is not On.FIRST and not step.vital:
                 self._skip_node(action.node, f"failed in {action.step}")
             else:
                 self._failed_steps.add(action.step)

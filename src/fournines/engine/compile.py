@@ -29,6 +29,7 @@ from fournines.cluster.timers import Timers
 from fournines.cluster.topology import COMPUTE, Cluster
 from fournines.distros import Distro
 from fournines.engine import os_release
+from fournines.engine.configuration.trials import trials
 from fournines.engine.environment import contributions, install
 from fournines.engine.steps import desired_state
 from fournines.engine.steps.service_steps import ServiceSteps, service_steps
@@ -141,9 +142,11 @@ def compile(cluster: Cluster, timers: Timers, secrets: Mapping[str, str],
     for node, early in _by_node(nodes, {name: part.before_packages for name, part in parts.items()}).items():
         files[node] += early
     _refuse_shared_paths(files, directories)
+    restarts = [step for group in services.values() for service in group for step in service.changes]
+    steps = ordered_steps(layers, parts, services, environment, tuple(trials(site, restarts)))
     blueprint = Blueprint(
         cluster.name, nodes, _without_layers(packages), _without_layers(directories), _without_layers(files),
-        steps=ordered_steps(layers, parts, services, environment), probes=(), stamps=stamps,
+        steps=steps, probes=(), stamps=stamps,
         unit_steps=_unit_steps(parts, services),
         distro=site.distro, computes=compute_only(cluster),
         invariants=tuple(item for part in parts.values() for item in part.invariants),

@@ -111,6 +111,12 @@ def _options(site: Site, node: Node) -> dict[str, Options]:
     return found
 
 
+def main_files(cluster: Cluster) -> dict[str, str]:
+    """The files that get the operator's options, each with its service."""
+    paths = (*map(_api_file, cluster.platform.release.projects), *_COMPUTE_FILES)
+    return {path: path.split("/")[2] for path in paths}
+
+
 def _api_file(service: str) -> str:
     return _API_FILES.get(service, f"/etc/{service}/{service}.conf")
 

@@ -24,20 +24,23 @@ _ALSO_DISABLED = ("epmd.service", "ovn-central.service", "ovn-host.service", "ha
 
 def ordered_steps(layers: Sequence[Layer], parts: Mapping[str, Contribution],
                   services: Mapping[str, Sequence[ServiceSteps]],
-                  environment: Sequence[Step] = ()) -> tuple[Step, ...]:
+                  environment: Sequence[Step] = (), trials: Sequence[Step] = ()) -> tuple[Step, ...]:
     """All steps in dependency order, with their ``needs`` completed.
 
     ``parts`` and ``services`` are keyed by the names of the cluster's layers. ``layers`` are all known
     layers. ``environment`` is the installation of a release that the distribution does not package.
+    ``trials`` follow it, and precede every layer.
     """
     install = _install_step(parts)
     first: tuple[str, ...] = (install.name,) if install else ()
     environment = [replace(step, needs=first) for step in environment]
     first += tuple(step.name for step in environment)
+    trials = [replace(step, needs=first) for step in trials]
+    first += tuple(step.name for step in trials)
     provision = {layer: _provision(layer, parts[layer], services[layer], first) for layer in parts}
     acting = {layer: _acting(parts[layer], services[layer], [step.name for step in provision[layer]] or first)
               for layer in parts}
-    steps = [*(_with_sources(install, parts) if install else ()), *environment,
+    steps = [*(_with_sources(install, parts) if install else ()), *environment, *trials,
              *(step for layer in parts for step in (*provision[layer], *acting[layer]))]
     refuse_twice("step", (step.name for step in steps))
     every = {step.name: step for step in steps}

@@ -1,0 +1,1 @@
+"""Keeps a configuration that an OpenStack service refuses from stopping that service."""
