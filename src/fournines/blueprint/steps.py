@@ -99,6 +99,9 @@ class Step:
     """By node: how its running jobs finish before the requests. Only for a member that is ready."""
     vital: bool = False
     """Its failure on a compute-only node stops the later steps on all nodes."""
+    watched: Mapping[str, str] = field(default_factory=dict)
+    """The nodes on which a crash of ``unit`` undoes its restart, each with its own settings as text. Of the
+    nodes with equal settings, only the first is watched beyond the gate."""
 
 
 @dataclass(frozen=True, slots=True)

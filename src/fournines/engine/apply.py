@@ -215,6 +215,7 @@ class _Run:
             left = [action for action in left if action not in now]
             async with asyncio.TaskGroup() as tasks:
                 ends = [tasks.create_task(self._rolling_action(each, first=each in firsts)) for each in now]
+            await self._undo_crashes()
             if bad := [end.result() for end in ends
                        if end.result() not in (ActionOutcome.DONE, ActionOutcome.ALREADY)]:
                 self._record(left, ActionOutcome.SKIPPED)
@@ -223,6 +224,17 @@ class _Run:
                 for action in left:
                     self._tell(ActionSkipped(action.step, action.node, f"unchanged: {node} {bad[0]}"))
                 return
+
+    async def _undo_crashes(self) -> list[str]:
+        """Give the daemons that have crashed their former files back. Returns their nodes."""
+        crashed, self._acting.crashed = self._acting.crashed, []
+        for step, node in crashed:
+            self._failed_steps.add(step.name)
+            try:
+                await self._acting.undo(step, node)
+            except FourninesError as problem:
+                self._tell(ActionFailed(step.name, node, f"it was not undone: {problem.message}", _AGAIN))
+        return [node for _, node in crashed]
 
     async def _rolling_action(self, action: Action, *, first: bool) -> ActionOutcome:
         if not first and not self._stop.is_set() and action.node not in self._skipped_nodes:
@@ -237,8 +249,9 @@ class _Run:
             async with asyncio.TaskGroup() as tasks:
                 broke = {action.node: tasks.create_task(self._breaks(action, action is planned.actions[0]))
                          for action in batch}
-            rollout.record(len(batch), [node for node, task in broke.items() if task.result()])
-            if left and rollout.must_stop:
+            crashed = await self._undo_crashes()
+            rollout.record(len(batch), [node for node in broke if broke[node].result() or node in crashed])
+            if left and (crashed or rollout.must_stop):
                 self._failed_steps.add(planned.name)
                 self._tell(StepSkipped(planned.name, f"it broke {name_list(rollout.broken)}, so it was not "
                                                      f"run on {name_list(action.node for action in left)}"))

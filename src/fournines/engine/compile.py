@@ -30,6 +30,7 @@ from fournines.cluster.topology import COMPUTE, Cluster
 from fournines.distros import Distro
 from fournines.engine import os_release
 from fournines.engine.configuration.trials import trials
+from fournines.engine.configuration.watched import watched
 from fournines.engine.environment import contributions, install
 from fournines.engine.steps import desired_state
 from fournines.engine.steps.service_steps import ServiceSteps, service_steps
@@ -146,7 +147,7 @@ def compile(cluster: Cluster, timers: Timers, secrets: Mapping[str, str],
     steps = ordered_steps(layers, parts, services, environment, tuple(trials(site, restarts)))
     blueprint = Blueprint(
         cluster.name, nodes, _without_layers(packages), _without_layers(directories), _without_layers(files),
-        steps=steps, probes=(), stamps=stamps,
+        steps=tuple(watched(cluster, steps)), probes=(), stamps=stamps,
         unit_steps=_unit_steps(parts, services),
         distro=site.distro, computes=compute_only(cluster),
         invariants=tuple(item for part in parts.values() for item in part.invariants),

@@ -23,6 +23,7 @@ from fournines.blueprint.requests import (
 from fournines.blueprint.snapshot import Snapshot, combined
 from fournines.blueprint.steps import Gate, On, Pause, Step
 from fournines.engine.compile import Blueprint
+from fournines.engine.configuration.crashes import Crashed, FormerFiles, Watch
 from fournines.engine.environment import wheels
 from fournines.engine.events import ActionBegan, ActionWaiting, Event
 from fournines.engine.observe import Asked, consulted, observe_twice
@@ -39,7 +40,7 @@ from fournines.engine.steps.desired_state import FILES, PACKAGES, UNITS
 from fournines.engine.steps.service_steps import writes
 from fournines.engine.verify import not_true
 from fournines.engine.wait import Movement, metering, wait_until
-from fournines.errors import FourninesError, GateTimeout, Interrupted, Refused, RequestFailed
+from fournines.errors import FourninesError, GateTimeout, Interrupted, Refused, RequestFailed, Unreachable
 from fournines.nodes.node import Node
 
 Result = TypeVar("Result")
@@ -62,6 +63,10 @@ class Acting:
         self._blueprint, self._nodes, self._tell, self._stop = blueprint, nodes, tell, stop
         self._reloads = {name: Reloads(node) for name, node in nodes.items()}
         self._polls: dict[tuple[frozenset[Asked], tuple[str, ...]], _Shared[Snapshot]] = {}
+        self._former = {name: FormerFiles(node) for name, node in nodes.items()}
+        self._proven: set[tuple[str, str]] = set()
+        self.crashed: list[tuple[Step, str]] = []
+        """The restarts to undo, each with its node."""
 
     async def act(self, step: Step, planned_for: str) -> str:
         """Run the step on one node. Return an empty string, or the reason why it was unnecessary.
@@ -86,12 +91,32 @@ class Acting:
                 self._refuse(step, decision, await self._observe(self._conditions(step, node)))
             if step.until is None:
                 await self._run(node, requests)
+            elif node in step.watched and await self._former[node].keep(step, requests):
+                await self._restart_watched(step, node, requests, step.until)
             else:
                 await self._run_until(step, node, requests, step.until)
             stamp = self._blueprint.stamps.get(step.name, {}).get(node)
             if stamp is not None:
                 await self._run(node, writes([stamp]))
         return ""
+
+    async def _restart_watched(self, step: Step, node: str, requests: Sequence[Request], gate: Gate) -> None:
+        watch, settings = Watch(self._nodes[node], step.unit), (step.unit, step.watched[node])
+        await self._run(node, requests)
+        try:
+            await self._wait(step, node, gate, watch=watch)
+            if settings not in self._proven:
+                await wait_until(watch.poll, f"{node}: {step.unit} has started", gate.timeout_s,
+                                 stop=self._stop)
+        except Crashed:
+            self.crashed.append((step, node))
+            raise
+        self._proven.add(settings)
+
+    async def undo(self, step: Step, node: str) -> None:
+        """Undo a restart of ``crashed``, even after Ctrl-C. No other restart may be running on the node."""
+        for request in self._former[node].restoring(step.unit):
+            await _send(self._nodes[node], [request])
 
     @asynccontextmanager
     async def _paused(self, step: Step, node: str) -> AsyncIterator[bool]:
@@ -233,10 +258,14 @@ class Acting:
                 raise
         movement.on_change = None
 
-    async def _wait(self, step: Step, node: str, gate: Gate, movement: Movement | None = None) -> None:
+    async def _wait(self, step: Step, node: str, gate: Gate, movement: Movement | None = None,
+                    watch: Watch | None = None) -> None:
         pairs = consulted((gate.holds,), node, self._blueprint.nodes)
 
         async def poll() -> Evaluation:
+            if watch is not None:
+                with suppress(Unreachable):   # the gate waits for the node
+                    await watch.poll()
             return evaluate(gate.holds, await self._observe(pairs), node)
 
         def progress(last_seen: str, elapsed_s: float) -> None:

@@ -33,3 +33,13 @@ def test_a_refused_option_is_named_and_restarts_nothing(plane: ControlPlane) -> 
                                "[nova.scheduler.weights.ram.RamWeigher]}}}\nnodes:\n")
     assert "[filter_scheduler] weight_classes" in failures(plane)
     assert processes(plane) == before
+
+
+def test_a_crash_stops_at_one_compute_which_gets_its_file_back(plane: ControlPlane) -> None:
+    digest = ("sha256sum", "/etc/nova/nova-compute.conf")
+    before, file = processes(plane), on(plane.lab, "cmp1", *digest)
+    plane.change("roles: [compute],",
+                 "roles: [compute], config: {nova: {DEFAULT: {force_raw_images: false}}},")
+    assert "force_raw_images" in failures(plane)
+    assert [node for node, pid in processes(plane).items() if pid != before[node]] == ["cmp1"]
+    assert on(plane.lab, "cmp1", *digest) == file
