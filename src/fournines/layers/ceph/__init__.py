@@ -10,7 +10,7 @@ from fournines.blueprint.files import NodeFile
 from fournines.blueprint.hardware import Disk, Hardware
 from fournines.blueprint.operation import Work
 from fournines.blueprint.preconditions import precondition
-from fournines.blueprint.predicate import Either
+from fournines.blueprint.predicate import Either, Predicate
 from fournines.cluster.changes.keys import racks_of
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import STORAGE, Cluster
@@ -83,11 +83,18 @@ def contribute(site: Site) -> Contribution:
     keyrings = _client_keyrings(site)
     nodes = [node for node in site.cluster.nodes if node.name in keyrings or node.name in ceph.servers]
     names = [node.name for node in nodes]
-    imported, pools = users.imported(ceph.monitors, clients), users.pools(clients)
+    pools = users.pools(clients)
     device_classes.check(spec, pools)
-    has_users = health.HasUsers(tuple(user.digest(site.secrets) for user in imported))
-    usable = Either((_usable(site, ceph, clients), _usable(site, ceph, users.without_backup_user(clients))))
-    keyring = "".join(user.keyring(site.secrets, with_caps=True) for user in imported)
+    earlier = users.without_backup_user(clients)
+    meanwhile = (*clients, *earlier)   # both users may write backups until cinder-backup has restarted
+    usable = Either(tuple(dict.fromkeys(_usable(site, ceph, requests)
+                                        for requests in (clients, meanwhile, earlier))))
+    keyring, has_users = _users(site, ceph, meanwhile)
+    final_keyring, has_final_users = _users(site, ceph, clients)
+    revoke = []
+    if keyring != final_keyring:
+        has_users = Either((has_final_users, has_users))
+        revoke.append(procedures.revoke_step(ceph, final_keyring, has_final_users))
     joining = tuple(name for name in ceph.storage if name in site.joining)
     return Contribution(
         packages={name: _packages(site, ceph, name) for name in names},
@@ -102,12 +109,19 @@ def contribute(site: Site) -> Contribution:
         services=procedures.services(ceph, (lost_osds.RECOVERED,) if joining else ()),
         steps=(*procedures.monitor_steps(site.cluster, ceph),
                *procedures.daemon_steps(ceph, keyring, has_users), *procedures.pool_steps(ceph, pools),
-               *lost_osds.steps(ceph, joining)),
+               *lost_osds.steps(ceph, joining), *revoke),
         probes=(existing_data.probe(names), *health.probes(ceph), *checks.probes(ceph),
                 *lost_osds.probes(ceph, joining)),
         invariants=(*health.invariants(ceph, pools, usable), *checks.invariants(ceph),
                     *device_classes.invariants(ceph)),
         members=health.members(ceph), storage=(partial(checks.report, ceph),))
+
+
+def _users(site: Site, ceph: topology.Topology, clients: Sequence[RbdClient]) -> tuple[str, Predicate]:
+    """The keyring to import, and the condition that Ceph has it."""
+    imported = users.imported(ceph.monitors, clients)
+    return ("".join(user.keyring(site.secrets, with_caps=True) for user in imported),
+            health.HasUsers(tuple(user.digest(site.secrets) for user in imported)))
 
 
 def _usable(site: Site, ceph: topology.Topology, clients: Sequence[RbdClient]) -> health.HasUsers:

@@ -125,6 +125,14 @@ def daemon_steps(ceph: Topology, keyring: str, has_users: Predicate) -> tuple[St
     )
 
 
+def revoke_step(ceph: Topology, keyring: str, has_users: Predicate) -> Step:
+    """It waits for the restart, because a running cinder-backup may still be the user cinder."""
+    step = _on_a_monitor(ceph, "ceph: revoke the user cinder's access to backups", "computes have its key",
+                         has_users, (_ceph("auth", "import", "-i", "-", stdin=keyring),),
+                         USERS, restart_of("api", "cinder-backup.service"))
+    return replace(step, trailing=True)
+
+
 def pool_steps(ceph: Topology, pools: tuple[str, ...]) -> tuple[Step, ...]:
     """The CRUSH rule, the racks and the pools. A pool that exists keeps its rule and size."""
     # An OSD creates its host in the right rack, but never moves a host that exists.
