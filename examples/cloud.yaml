@@ -39,6 +39,9 @@ layers:
   api:
     services: [keystone, glance, placement, nova, neutron, cinder]
     volume_backups: {}          # cinder-backup, into Ceph
+    standard_flavors: true
+    quotas: {}                  # also for images and credentials
+    scratch: {size_gib: 1, in_memory: true}   # lab; real hosts write scratch: {}
     workers: 1                  # lab
   compute:
     hypervisor: qemu            # lab
