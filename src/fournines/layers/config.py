@@ -127,9 +127,14 @@ def _policy_dir(service: str) -> str:
 
 def _policy_file(service: str, rules: Mapping[str, str]) -> NodeFile:
     """oslo.policy reads it again when it changes, so it belongs to no unit."""
+    return NodeFile(f"{_policy_dir(service)}/policy.yaml", policy_text(rules))
+
+
+def policy_text(rules: Mapping[str, str]) -> bytes:
+    """The content of a policy file."""
     lines = (f"{json.dumps(name, ensure_ascii=False)}: {json.dumps(rule, ensure_ascii=False)}\n"
              for name, rule in rules.items())
-    return NodeFile(f"{_policy_dir(service)}/policy.yaml", (notice() + "".join(lines)).encode())
+    return (notice() + "".join(lines)).encode()
 
 
 def _with_options(cluster: Cluster, file: NodeFile, by_service: Mapping[str, Options]) -> NodeFile:

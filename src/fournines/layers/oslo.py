@@ -21,6 +21,7 @@ SERVICE_PROJECT, DOMAIN = "service", "Default"
 ACTIVE_PASSIVE = "active-passive"
 # The oslo.messaging versions that added these options.
 _TRANSIENT_QUORUM_SINCE, _HOSTNAME_VERIFICATION_SINCE = (14, 7), (17, 3)
+COMPUTE_USER, COMPUTE_AGENT_USER = "nova-compute", "ceilometer-compute"
 _AGENT_LOOKUPS = ("fetch_extra_metadata", "instance_discovery_method", "identity_name_discovery",
                   "tenant_name_discovery")
 
@@ -135,12 +136,17 @@ def service_credentials(site: Site, user: str) -> Section:
     return {**login(site, user), "region_name": region(site.cluster), "interface": "internal"}
 
 
+def compute_user(cluster: Cluster) -> str:
+    """The Keystone user of nova-compute. Before 2026.1 it is Nova's own, which has the role admin."""
+    return COMPUTE_USER if cluster.platform.release.environment else "nova"
+
+
 def compute_agent_reader(cluster: Cluster) -> str:
     """The unprivileged Keystone user of Ceilometer's compute agent. Empty if the agent asks the APIs about
     other projects, as it does before 2026.1, and so needs Ceilometer's own account."""
     options = (*cluster.config, *(option for node in cluster.nodes for option in node.config))
     asks_apis = any(option.service == "ceilometer" and option.name in _AGENT_LOOKUPS for option in options)
-    return "" if asks_apis or cluster.platform.release.environment is None else "ceilometer-compute"
+    return "" if asks_apis or cluster.platform.release.environment is None else COMPUTE_AGENT_USER
 
 
 def key_manager(site: Site) -> dict[str, Section]:
@@ -156,10 +162,10 @@ def _identity_url(cluster: Cluster) -> str:
     return f"{cluster.tls.login_scheme}://{cluster.service_vip.host}:{IDENTITY_PORT}/v3"
 
 
-def nova_clients(site: Site) -> dict[str, Section]:
+def nova_clients(site: Site, user_name: str = "nova") -> dict[str, Section]:
     """How Nova calls other APIs, on controllers and computes alike. Connections are retried for longer than
     the VIP takes to move."""
-    user, name = login(site, "nova"), region(site.cluster)
+    user, name = login(site, user_name), region(site.cluster)
     internal: Section = {"region_name": name, "valid_interfaces": "internal", "connect_retries": 5}
     return {
         "cinder": {**user, "os_region_name": name, "catalog_info": "volumev3::internalURL",

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import configparser
 import itertools
 from collections.abc import Iterator
 from contextlib import suppress
@@ -14,7 +15,7 @@ from fournines.layers.api.specs.limits import Quotas
 from lab.cloud_work.tenant import CONTROLLERS, PATIENCE_S
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane
-from lab.rest import CINDER, GLANCE, Cloud, User
+from lab.rest import CINDER, GLANCE, KEYSTONE, NEUTRON, Cloud, User
 
 pytestmark = pytest.mark.on_lab("cloud", area="limits")
 TOO_MANY_MIB = 1040
@@ -103,12 +104,36 @@ def test_a_conversion_ends_at_the_size_of_the_scratch_space(plane, tenant: User,
     assert not large_files(plane)
 
 
+def compute_account(plane: ControlPlane) -> User:
+    """Logged in with the only Keystone password that a compute has."""
+    config = configparser.ConfigParser(interpolation=None, strict=False)
+    config.read_string(on(plane.lab, "cmp1", "cat", "/etc/nova/nova-compute.conf"))
+    (login,) = {(section["username"], section["password"]) for section in config.values()
+                if "password" in section}
+    cloud = Cloud(plane)
+    return User(cloud, cloud.log_in(*login, "service"))
+
+
+def test_a_compute_can_do_its_work_and_is_no_administrator(plane, tenant: User, volume: str) -> None:
+    compute, version = compute_account(plane), {"OpenStack-API-Version": "volume 3.44"}
+    assert compute.send("POST", KEYSTONE, "/v3/users", {"user": {"name": "another"}}).status == 403
+    assert compute.send("DELETE", CINDER, f"/v3/volumes/{volume}").status in (403, 404)
+    (network,) = compute.send("GET", NEUTRON, "/v2.0/networks?name=public").ok()["networks"]
+    assert network["provider:network_type"] == "flat"
+
+    fields = {"volume_uuid": volume, "instance_uuid": volume}
+    created = tenant.send("POST", CINDER, "/v3/attachments", {"attachment": fields}, version).ok()
+    compute.send("DELETE", CINDER, f"/v3/attachments/{created['attachment']['id']}", None, version).ok()
+    wait_for(tenant, f"/v3/volumes/{volume}", "available")
+
+
 def test_backups_work_with_a_key_that_no_compute_has(plane: ControlPlane, tenant: User, volume: str) -> None:
     created = tenant.send("POST", CINDER, "/v3/backups", {"backup": {"volume_id": volume}})
     backup = created.ok()["backup"]["id"]
     try:
         wait_for(tenant, f"/v3/backups/{backup}", "available")
         assert volume in on(plane.lab, "ctl1", "rbd", "--id=cinder-backup", "ls", "backups")
+        assert compute_account(plane).send("DELETE", CINDER, f"/v3/backups/{backup}").status == 403
         assert "backup" not in on(plane.lab, "cmp1", "ls", "/etc/ceph")
         assert volume in on(plane.lab, "cmp1", "rbd", "--id=cinder", "ls", "volumes")
         for user in ("cinder", "nova"):

@@ -29,7 +29,7 @@ from fournines.layers.api import (
     upload_room,
 )
 from fournines.layers.api.services import chosen, scratch
-from fournines.layers.api.services.logins import openid
+from fournines.layers.api.services.logins import compute_user, openid
 from fournines.layers.api.services.service import ApiService
 from fournines.layers.api.spec import ApiSpec
 from fournines.layers.backends import METADATA_PORT
@@ -86,7 +86,7 @@ def _contribute(site: Site) -> Contribution:
         packages=dict.fromkeys(site.controllers, packages),
         directories=dict.fromkeys(site.controllers, directories),
         files={node.name: (script("api", records.SCRIPT), *library("openstack_rest"), *cloud.files(site),
-                           *keys, *agents, *scratch.files(site.cluster),
+                           *keys, *agents, *scratch.files(site.cluster), *compute_user.files(site.cluster),
                            *(() if is_active_passive else agent_check.files(site, node)),
                            *(item for service in services
                              for item in (*service.files(site, node), *service.manage_files(site))),

@@ -15,11 +15,10 @@ from fournines.blueprint.predicate import All, Fact, Not, Predicate, Test
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
 from fournines.cluster.rotation import Login, Stage
 from fournines.cluster.topology import Node
-from fournines.layers import oslo
 from fournines.layers.api import settings
 from fournines.layers.api.services import chosen
 from fournines.layers.api.services.keystone import SERVICE as KEYSTONE
-from fournines.layers.api.services.service import ApiService, Domain
+from fournines.layers.api.services.service import AgentUser, ApiService, Domain
 from fournines.layers.layer import Site
 from fournines.layers.shipped_library import script
 
@@ -159,7 +158,7 @@ def bootstrapped(site: Site) -> Predicate:
 def complete(site: Site, *, former: bool = False, hardened: bool = True) -> Predicate:
     """All other records were applied with the current settings, and still exist. With ``former``, by a
     version in which Fournines had no user of its own. Without ``hardened``, by one that gave the users no
-    exemptions, and the computes no reader."""
+    exemptions, and the computes no users of their own."""
     users = dict.fromkeys(user["name"] for user in _users(site, former, hardened and not former))
     return All((Fact(FACTS, "mark", desired=mark(site, former=former, hardened=hardened)),
                 *(Fact(FACTS, "users", Test.HAS, user) for user in users),
@@ -215,12 +214,12 @@ def _public_url(site: Site, service: ApiService) -> dict[str, str]:
 def rotated_users(site: Site) -> dict[str, str]:
     """The users that a rotation covers, by the name of their password."""
     return {**{each.identity_secret: each.user for each in chosen(site.cluster)
-               if each.identity_secret and not each.keeps_user}, **_readers(site), OWN_SECRET: OWN_USER}
+               if each.identity_secret and not each.keeps_user},
+            **{user.secret: user.name for user in _agent_users(site)}, OWN_SECRET: OWN_USER}
 
 
-def _readers(site: Site) -> dict[str, str]:
-    return {oslo.identity_secret(service.reader): service.reader
-            for service in chosen(site.cluster) if service.reader}
+def _agent_users(site: Site) -> list[AgentUser]:
+    return [service.agent_user for service in chosen(site.cluster) if service.agent_user]
 
 
 def _successors(site: Site) -> dict[str, str]:
@@ -248,7 +247,9 @@ def _users(site: Site, former: bool, hardened: bool) -> list[Mapping[str, str]]:
               "project": DRILL_PROJECT, "role": "member"}
     own = [{"name": login.user, "password": login.password, "project": ADMIN_PROJECT, "role": "admin"}
            for login in site.logins(OWN_USER, OWN_SECRET) if not former]
-    readers = [{"name": login.user, "password": login.password,
-                "project": settings.SERVICE_PROJECT, "role": "reader"}
-               for secret, user in _readers(site).items() for login in site.logins(user, secret) if hardened]
-    return [*services, *readers, drills, *own]
+    agents = []
+    for user in _agent_users(site) if hardened else ():
+        for login in site.logins(user.name, user.secret):
+            account = {"name": login.user, "password": login.password, "project": settings.SERVICE_PROJECT}
+            agents += [{**account, "role": role} for role in user.roles]
+    return [*services, *agents, drills, *own]

@@ -142,7 +142,7 @@ def _nova_config(site: Site, spec: ComputeSpec, node: Node) -> ini.Document:
             **({"skip_cpu_compare_on_dest": True} if hypervisor == "kvm" else {}),
         },
         **dict(_consoles(site, spec, node)),
-        **oslo.nova_clients(site),
+        **oslo.nova_clients(site, oslo.compute_user(cluster)),
     }))
 
 

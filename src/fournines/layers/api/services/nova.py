@@ -19,6 +19,7 @@ from fournines.cluster.topology import COMPUTE, Cluster, Node
 from fournines.layers import backends, oslo, service_registry
 from fournines.layers.api import settings, units, uwsgi
 from fournines.layers.api.services import flavors, keystone, work
+from fournines.layers.api.services.logins import compute_user
 from fournines.layers.api.services.service import (
     ApiRecords,
     ApiService,
@@ -162,7 +163,7 @@ SERVICE = ApiService(
     hosts=Registry("api.former hosts in nova", "/v2.1/os-services", "services", ("host",)), wsgi=API_WSGI,
     needs_layers=("compute", "messaging"), needs_services=("glance", "neutron", "placement"),
     companions=(CONDUCTOR_UNIT, SCHEDULER_UNIT, METADATA_UNIT, CONSOLE_UNIT, SPICE_UNIT),
-    adapt=_with_chosen_consoles, records=_records,
+    adapt=_with_chosen_consoles, records=_records, agent_user=compute_user.USER,
     frontends=(Frontend("nova-metadata", METADATA_UNIT, backends.METADATA_PORT, "/", wsgi=METADATA_WSGI),
                Frontend("nova-console", CONSOLE_UNIT, backends.CONSOLE_PORT, public=True,
                         page=backends.CONSOLE_PAGE),

@@ -39,6 +39,20 @@ class Endpoint:
 
 
 @dataclass(frozen=True, slots=True)
+class AgentUser:
+    """The Keystone user of a service's agents on the computes. It exists even while they do not use it, so
+    that a change of release needs no new records."""
+
+    name: str
+    roles: tuple[str, ...]
+
+    @property
+    def secret(self) -> str:
+        """The name of its password."""
+        return oslo.identity_secret(self.name)
+
+
+@dataclass(frozen=True, slots=True)
 class Domain:
     """A Keystone domain in which a service creates users and projects of its own."""
 
@@ -243,8 +257,7 @@ class ApiService:
     """Where its database records that work, and how a dead controller's share is settled."""
     further_rbd: tuple[RbdClient, ...] = ()
     """The Ceph users of its daemons that must not share the key of ``rbd``."""
-    reader: str = ""
-    """A second Keystone user for its agents on the computes, with only the role reader."""
+    agent_user: AgentUser | None = None
 
     def __post_init__(self) -> None:
         if self.migrate and not self.databases:
@@ -304,7 +317,7 @@ class ApiService:
         names = (*(database.account.secret for database in self.databases),
                  *((self.broker_account.secret,) if self.uses_broker else ()),
                  *((self.identity_secret,) if self.identity_secret else ()),
-                 *((oslo.identity_secret(self.reader),) if self.reader else ()),
+                 *((self.agent_user.secret,) if self.agent_user else ()),
                  *((self.domain.secret,) if self.domain else ()))
         return (*(SecretNeed(name, SecretKind.PASSWORD) for name in dict.fromkeys(names)), *self.secrets)
 

@@ -8,7 +8,6 @@ Sources: Ceilometer's installation and administrator guides (2025.1); Debian's c
 from __future__ import annotations
 
 import json
-from dataclasses import replace
 
 from fournines.artifacts import ini, systemd
 from fournines.artifacts.document import notice
@@ -20,7 +19,7 @@ from fournines.blueprint.snapshot import Probe
 from fournines.cluster.topology import Node
 from fournines.layers import oslo
 from fournines.layers.api import settings, units
-from fournines.layers.api.services.service import ApiService
+from fournines.layers.api.services.service import AgentUser, ApiService
 from fournines.layers.api.services.telemetry.ceilometer import CONFIG, IDENTITY_SECRET
 from fournines.layers.api.services.telemetry.ceilometer import UNIT as CENTRAL_UNIT
 from fournines.layers.layer import Site
@@ -105,5 +104,5 @@ SERVICE = ApiService(
     name="ceilometer", on_demand=True, unit=UNIT, agent="", config=CONFIG, files=files,
     companions=(CENTRAL_UNIT, WATCHDOG_UNIT), probes=_probes, invariants=_invariants,
     needs_layers=("etcd", "messaging"), needs_services=("gnocchi",),
-    adapt=lambda service, cluster: replace(service, reader=oslo.compute_agent_reader(cluster)),
+    agent_user=AgentUser(oslo.COMPUTE_AGENT_USER, ("reader",)),
     identity_secret=IDENTITY_SECRET, keeps_user=True, administrator=True, client_certificate=True)
