@@ -51,7 +51,7 @@ def test_a_changed_configuration_restarts_one_node_at_a_time(plane: ControlPlane
     for daemon in ("mon", "osd", "mgr"):
         assert one_at_a_time(said.events, f"ceph: restart ceph-{daemon}.target")
     for daemon in ("mon.ctl3", "osd.0"):
-        assert '"14"' in on(plane.lab, "ctl1", "ceph", "tell", daemon, "config", "get", "osd_heartbeat_grace")
+        assert '"9"' in on(plane.lab, "ctl1", "ceph", "tell", daemon, "config", "get", "osd_heartbeat_grace")
 
 
 def test_a_monitor_that_lost_its_store_joins_the_existing_cluster(plane: ControlPlane) -> None:

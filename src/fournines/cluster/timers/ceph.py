@@ -25,13 +25,13 @@ class Detection:
 
 def detection(recover_within_s: float) -> Detection:
     """A node that loses power may take the leading monitor and OSDs with it. The election and the clients'
-    change of monitor run during the heartbeat grace, which gets half of the target. The other half is for
-    the report, the new OSD map and peering. The lower bounds keep a busy host from flapping."""
+    change of monitor run during the heartbeat grace, which gets a third of the target. The rest is for the
+    report, the new OSD map, peering and the backlog. The lower bounds keep a busy host from flapping."""
     def share(fraction: float, at_least: int, at_most: int) -> int:
         return max(at_least, min(at_most, round(recover_within_s * fraction)))
 
     return Detection(
-        osd_heartbeat_grace=share(1 / 2, 8, 20), osd_heartbeat_interval=share(1 / 15, 1, 6),
-        osd_mon_report_interval=share(1 / 15, 1, 5), mon_lease=share(1 / 8, 2, 5),
-        mon_election_timeout=share(1 / 10, 2, 5), mon_client_ping_interval=share(1 / 15, 1, 10),
-        mon_client_ping_timeout=share(1 / 3, 5, 30))
+        osd_heartbeat_grace=share(1 / 3, 8, 20), osd_heartbeat_interval=share(1 / 30, 1, 6),
+        osd_mon_report_interval=share(1 / 30, 1, 5), mon_lease=share(1 / 10, 2, 5),
+        mon_election_timeout=share(1 / 15, 2, 5), mon_client_ping_interval=share(1 / 15, 1, 10),
+        mon_client_ping_timeout=share(1 / 5, 5, 30))
