@@ -15,7 +15,7 @@ from lab.conftest import connect
 from lab.controlplane import ControlPlane
 
 KEYSTONE, OPENID, HEAT, SWIFT, CINDER, GLANCE, BARBICAN = 5000, 5001, 8004, 8080, 8776, 9292, 9311
-NEUTRON = 9696
+NOVA, NEUTRON = 8774, 9696
 PASSWORD = "made-up-password"
 
 

@@ -10,10 +10,21 @@ import pytest
 from fournines.drills.checkers.jobs import NOTHING_LEFT
 from lab.cloud import openstack
 from lab.controlplane import ControlPlane
-from lab.foreign_cloud.member import NAME, Member, assert_one_error, finish, member_of, read_until, rows_of
+from lab.foreign_cloud.member import (
+    NAME,
+    PASSWORD,
+    Member,
+    assert_one_error,
+    finish,
+    member_of,
+    read_until,
+    rows_of,
+)
+from lab.rest import CINDER, GLANCE, NEUTRON, NOVA, Cloud, User
 
-KINDS = ("server", "volume", "volume snapshot", "image", "network", "router", "port", "floating ip",
-         "keypair")
+LISTS = {NOVA: ("/v2.1/servers", "/v2.1/os-keypairs"), GLANCE: ("/v2/images",),
+         CINDER: ("/v3/volumes", "/v3/snapshots", "/v3/backups"),
+         NEUTRON: ("/v2.0/networks", "/v2.0/routers", "/v2.0/ports", "/v2.0/floatingips")}
 UNTIL_DONE = "until [ -e done ]; do sleep 1; done; rm done"
 NO_TENANT_PATHS = tuple(word for path in ("rpc", "server", "floating-ip", "volume", "transfer")
                         for word in ("--skip", path))
@@ -26,13 +37,15 @@ def member(plane: ControlPlane) -> Iterator[Member]:
         yield made
 
 
-def project(member: Member) -> dict[str, object]:
-    return {kind: member.openstack("app", *kind.split(), "list") for kind in KINDS}
+def project(plane: ControlPlane) -> dict[str, object]:
+    cloud = Cloud(plane)
+    user = User(cloud, cloud.log_in(NAME, PASSWORD, NAME))
+    return {path: user.send("GET", port, path).ok() for port, paths in LISTS.items() for path in paths}
 
 
 def test_a_wrong_password_an_unknown_ca_and_a_full_quota_create_nothing(plane: ControlPlane,
                                                                         member: Member) -> None:
-    before = project(member)
+    before = project(plane)
     assert_one_error(finish(member.observe("typo")), "refuses the credentials")
     assert_one_error(finish(member.observe("no-ca")), "is not trusted")
     openstack(plane, "quota", "set", "--volumes", "0", NAME)
@@ -40,12 +53,12 @@ def test_a_wrong_password_an_unknown_ca_and_a_full_quota_create_nothing(plane: C
         assert_one_error(finish(member.observe("app", "--job", "volume")), "0 of 0 are in use")
     finally:
         openstack(plane, "quota", "set", "--volumes", "10", NAME)
-    assert project(member) == before
+    assert project(plane) == before
 
 
 def test_its_gaps_agree_with_those_of_a_drill(plane: ControlPlane, member: Member) -> None:
     """Both watch the same power loss. Each has bounds for the same outage, so those must overlap."""
-    before = project(member)
+    before = project(plane)
     with member.observe("app", "--interval", "3s", "--during", UNTIL_DONE) as observing:
         try:
             read_until(observing, "running: ")
@@ -59,11 +72,13 @@ def test_its_gaps_agree_with_those_of_a_drill(plane: ControlPlane, member: Membe
         # The member's run also spans the node's return. Each may miss a request's interval at both ends.
         lower_s, upper_s = (max(measured[path][f"{gap}_{bound}_s"] for gap in ("gap", "return"))
                             for bound in ("lower", "upper"))
+        print(path, "drill:", lower_s, upper_s, "member:",
+              seen[path]["gap_lower_s"], seen[path]["gap_upper_s"])
         slack_s = seen[path]["resolution_s"] + measured[path]["resolution_s"]
         assert seen[path]["gap_lower_s"] <= upper_s + slack_s, path
         assert lower_s <= seen[path]["gap_upper_s"] + slack_s, path
     assert seen["image upload"]["lost"] == 0
-    assert project(member) == before
+    assert project(plane) == before
 
 
 def test_an_instance_and_the_jobs_leave_the_project_as_it_was(plane: ControlPlane, member: Member) -> None:
@@ -71,11 +86,11 @@ def test_an_instance_and_the_jobs_leave_the_project_as_it_was(plane: ControlPlan
         image = plane.run("lab", "guest-image").out.strip()
         openstack(plane, "image", "create", "--public", "--disk-format", "raw", "--file", image, NAME)
         openstack(plane, "flavor", "create", "--ram", "128", "--vcpus", "1", "--disk", "1", NAME)
-    before = project(member)
+    before = project(plane)
     done = finish(member.observe("app", "--watch", "30s", "--interval", "3s", "--jobs", "--image", NAME,
                                  "--flavor", NAME, "--ssh-user", "guest"))
     assert rows_of(done)["volume write"]["lost"] == 0
     result = json.loads(done.out)
     assert [row["kind"] for row in result["jobs"]] == ["volume", "backup", "image", "server", "network"]
     assert {verdict["question"]: verdict["truth"] for verdict in result["verdicts"]}[NOTHING_LEFT] == "true"
-    assert project(member) == before
+    assert project(plane) == before
