@@ -36,6 +36,7 @@ def _release(pins: tuple[Wheel, ...]) -> Release:
         cannot_return=("neutron",),
         # It reads enabled_backends without registering that option. It checks nothing newer than Wallaby.
         broken_checks=("glance",),
+        further_auth_methods=("ec2credential",),
         upgrades_from={"2026.1": before.projects})
 
 

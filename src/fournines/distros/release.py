@@ -71,6 +71,8 @@ class Release:
     """The services with ``can_return`` that write, in this release, what the one before cannot read."""
     broken_checks: Names = ()
     """The services whose ``upgrade check`` crashes whatever the configuration. An upgrade leaves it out."""
+    further_auth_methods: Names = ()
+    """What follows application_credential in the default of Keystone's ``[auth] methods``."""
 
     @property
     def projects(self) -> Names:

@@ -85,3 +85,20 @@ def test_the_redo_log_has_a_setting(tmp_path):
     opened = cloud(tmp_path, "heat", ("database: {}", "database: {redo_log_mib: 1024}"))
     files = opened.blueprint_with_placeholders().files["ctl1"]
     assert any(b"innodb_log_file_size = 1024M" in file.content for file in files)
+
+
+@pytest.mark.parametrize(("node", "path", "text"), [
+    ("ctl1", "/etc/swift/proxy-server.conf", "url_base = https://\n"),
+    ("ctl1", "/etc/openstack-dashboard/local_settings.py", "enable_backup"),
+    ("ctl1", "/etc/openstack-dashboard/local_settings.d/_1700_fournines.py", "enable_user_pass"),
+    ("cmp1", "/etc/nova/nova-compute.conf", "instance_usage_audit_period = hour")])
+def test_the_optional_services_have_what_members_need(blueprint, node, path, text):
+    assert text in content(blueprint, node, path)
+
+
+@pytest.mark.parametrize(("release", "last"), [("2026.1", "application_credential"),
+                                               ("2026.2", "ec2credential")])
+def test_openid_connect_keeps_the_release_s_login_methods(tmp_path, release, last):
+    provider = "    openid_connect: {issuer: 'https://login', client_id: cloud}\n    workers:"
+    opened = cloud(tmp_path, "heat", ("release: 2026.1", f"release: {release}"), ("    workers:", provider))
+    assert options(opened.blueprint_with_placeholders(), "ctl1", KEYSTONE)["auth", "methods"].endswith(last)

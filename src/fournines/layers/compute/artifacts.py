@@ -30,6 +30,8 @@ _PORT_EVENT_S = 60
 _RESERVED_DISK_MB = 10 << 10   # for the system and the cache of images
 _DBUS_FILE = "/etc/dbus-1/system.d/fournines-libvirt.conf"
 _LOCAL_OVSDB = f"tcp:127.0.0.1:{backends.OVSDB_LOCAL_PORT}"
+# Ceilometer learns an instance's vCPUs and memory only from notifications.
+_USAGE_AUDIT: oslo.Section = {"instance_usage_audit": True, "instance_usage_audit_period": "hour"}
 
 
 def files(site: Site, spec: ComputeSpec, node: Node) -> tuple[NodeFile, ...]:
@@ -101,6 +103,7 @@ def _nova_config(site: Site, spec: ComputeSpec, node: Node) -> ini.Document:
             "my_ip": node.management,
             "state_path": "/var/lib/nova",
             "compute_driver": "libvirt.LibvirtDriver",
+            **(_USAGE_AUDIT if "ceilometer" in cluster.specs.api.services else {}),
             "resume_guests_state_on_host_boot": True,
             "reserved_host_memory_mb": host_memory.reserved_mb(cluster, spec, node),
             **({"reserved_host_disk_mb": _RESERVED_DISK_MB} if spec.disks == "local" else {}),

@@ -46,10 +46,21 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     return (
         NodeFile(CONFIG, text.encode(), 0o640, "root", "horizon", secret=True),
         NodeFile(UWSGI, uwsgi.emit(site, node, limited)),
+        *_heat_settings(site.cluster),
         units.unit_file(site, UNIT, "horizon", "OpenStack Dashboard",
                         uwsgi.command(UWSGI, site.distribution.layout), port=PORT,
                         further={"TemporaryFileSystem": f"{_UPLOADS}:size={limit_mib}M,mode=1777"}),
     )
+
+
+def _heat_settings(cluster: Cluster) -> tuple[NodeFile, ...]:
+    """The stack form asks for a password, which OpenID Connect users do not have and trusts do not need.
+    The file must sort after heat-dashboard's own."""
+    spec = settings.spec_of(cluster)
+    if "heat" not in spec.services or not spec.openid_connect:
+        return ()
+    text = settings_file.emit({"OPENSTACK_HEAT_STACK": {"enable_user_pass": False}})
+    return (NodeFile("/etc/openstack-dashboard/local_settings.d/_1700_fournines.py", text.encode()),)
 
 
 def _settings(site: Site, node: Node) -> dict[str, object]:
@@ -71,6 +82,7 @@ def _settings(site: Site, node: Node) -> dict[str, object]:
         "OPENSTACK_ENDPOINT_TYPE": "internalURL",
         "DEFAULT_SERVICE_REGIONS": {"*": spec.region},
         **_logins(site),
+        **({"OPENSTACK_CINDER_FEATURES": {"enable_backup": True}} if spec.volume_backups else {}),
         "FILE_UPLOAD_TEMP_DIR": _UPLOADS,
         "TIME_ZONE": "UTC",
         "LOGGING": {

@@ -53,6 +53,8 @@ def _pipeline(site: Site, names: tuple[str, ...]) -> dict[str, Section]:
                           "quota_bytes": settings.quotas(site.cluster).object_gib << 30},
         "keystoneauth": {"use": "egg:swift#keystoneauth", "operator_roles": "admin, member",
                          "project_reader_roles": "reader", "reseller_admin_role": "admin"},
+        # Its redirects ignore X-Forwarded-Proto. Without a host, they keep the client's.
+        "staticweb": {"use": "egg:swift#staticweb", "url_base": f"{site.cluster.tls.scheme}://"},
         "s3api": {"use": "egg:swift#s3api", "location": oslo.region(site.cluster)},
         # Its cache of secret keys would need the role admin.
         "s3token": {"use": "egg:swift#s3token", "auth_uri": settings.identity_url(site),

@@ -46,7 +46,9 @@ def sections(site: Site) -> dict[str, Section]:
     takes its place. The others keep theirs, because a token records its methods by position."""
     spec = settings.spec_of(site.cluster)
     dashboard = f"{site.cluster.tls.scheme}://{settings.public_host(site)}/auth/websso/"
-    return {"auth": {"methods": f"{PROTOCOL},password,token,oauth1,mapped,application_credential"},
+    methods = (PROTOCOL, "password", "token", "oauth1", "mapped", "application_credential",
+               *site.release.further_auth_methods)
+    return {"auth": {"methods": ",".join(methods)},
             "federation": {"assertion_prefix": _PREFIX,
                            "default_authorization_ttl": spec.openid_connect.membership_days * 24 * 60,
                            **({"trusted_dashboard": dashboard} if "horizon" in spec.services else {})},
