@@ -11,6 +11,7 @@ import pytest
 
 from fournines import api
 from fournines.blueprint.snapshot import Snapshot
+from fournines.blueprint.steps import files_of
 from fournines.errors import ClusterFileError
 from fournines.layers.api.lifecycle.unmovable import unmovable
 from fournines.layers.api.node import api_records, nova_host
@@ -159,3 +160,14 @@ def test_a_mistake_is_refused(tmp_path, old, new, words):
         api.load(file).blueprint_with_placeholders()
     print(*refused.value.findings)
     assert words in " ".join(map(str, refused.value.findings))
+
+
+@pytest.mark.parametrize(("available_gib", "holds"), [(50, True), (49, False)])
+def test_huge_pages_are_reserved_only_from_spare_memory(blueprint, available_gib, holds):
+    kernel = host_preparation.parse_kernel({"stdout": f"CPUs: 0\nMemTotal: {512 << 20} kB\n"
+                                            f"MemAvailable: {available_gib << 20} kB\nHugePages_Total: 400"})
+    snapshot = Snapshot({"cmp12": {host_preparation.PROBE: kernel}}, {})
+    reserve = blueprint.step("compute: reserve huge pages")
+    assert reserve.only_if.evaluate(snapshot, "cmp12").truth is holds
+    assert reserve.name in blueprint.step(files_of("compute")).needs
+    assert reserve.name in blueprint.step("compute: check CPUs, huge pages and the IOMMU").needs

@@ -103,7 +103,7 @@ def _provision(layer: str, part: Contribution, services: Sequence[ServiceSteps],
     plain = _write_step(layer, part)
     steps = [*([plain] if plain else []), *(each.configure for each in services)]
     checked = (*first, *(check.name for check in part.checks))
-    return [*(replace(check, needs=first) for check in part.checks),
+    return [*(replace(check, needs=(*first, *check.needs)) for check in part.checks),
             *(replace(step, needs=checked) for step in steps)]
 
 

@@ -105,7 +105,7 @@ def _contribute(site: Site) -> Contribution:
     joining = tuple(name for name in nodes if name in site.joining)
     steps = (*checks, *encryption.steps(site, nodes, artifacts.LIBVIRT_UNIT),
              *identity.steps(joining, site.release.command(*identity.PYTHON)),
-             *remote_nodes.before_nova(site.cluster), *host_preparation.steps(site.cluster))
+             *remote_nodes.before_nova(site.cluster))
     packages = sorted((*site.distribution.packages.hypervisor, *site.release.packages["compute"]))
     return Contribution(
         packages=dict.fromkeys(nodes, (*packages, *spec.console_packages(site.distro),
@@ -114,7 +114,7 @@ def _contribute(site: Site) -> Contribution:
         files={node.name: (*artifacts.files(site, spec, node), *telemetry.files(site, node))
                for node in site.cluster.with_role(COMPUTE)},
         services=_services(site, steps),
-        steps=steps,
+        checks=tuple(host_preparation.steps(site.cluster)), steps=steps,
         probes=(*health.probes(nodes), *encryption.probes(site, nodes), *identity.probes(joining),
                 *telemetry.probes(site.cluster, nodes), *host_preparation.probes(site.cluster)),
         invariants=(*health.invariants(site, nodes), *telemetry.invariants(site.cluster, nodes),

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.preconditions import precondition
@@ -17,11 +17,12 @@ from fournines.cluster.topology import Cluster
 from fournines.findings import Severity
 
 PROBE = "compute.kernel"
-_READ = ('grep -i ^huge /proc/meminfo; echo "CPUs: $(cat /sys/devices/system/cpu/online)"; '
+_READ = ('grep -e ^Huge -e ^Mem /proc/meminfo; echo "CPUs: $(cat /sys/devices/system/cpu/online)"; '
          'echo "IOMMUs: $(ls /sys/class/iommu | wc -l)"; '
          'grep -hs ^PCI_ID= /sys/bus/pci/devices/*/uevent | sort -u')
 _REMEDY = ("correct hardware in the cluster file, or add the arguments to GRUB_CMDLINE_LINUX in "
            "/etc/default/grub, run update-grub, and reboot the node")
+_MARGIN_PERCENT, _MAX_MARGIN_KIB = 5, 2 << 20   # of the memory, which must stay available
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,6 +35,8 @@ class Kernel:
     pages: int
     has_iommu: bool
     pci_ids: tuple[str, ...]
+    spare_kib: int = field(repr=False)
+    """MemAvailable less a margin."""
 
 
 def parse_kernel(reply: JsonValue) -> Kernel:
@@ -42,8 +45,10 @@ def parse_kernel(reply: JsonValue) -> Kernel:
     values = dict(re.findall(r"(?m)^(\w+): +([0-9,-]+)", printed))
     if "CPUs" not in values:
         raise Unreadable("no list of CPUs")
+    margin_kib = min(int(values.get("MemTotal", 0)) * _MARGIN_PERCENT // 100, _MAX_MARGIN_KIB)
     return Kernel(values["CPUs"], int(values.get("Hugepagesize", 0)), int(values.get("HugePages_Total", 0)),
-                  values.get("IOMMUs", "0") != "0", tuple(re.findall(r"pci_id=(\S+)", printed.lower())))
+                  values.get("IOMMUs", "0") != "0", tuple(re.findall(r"pci_id=(\S+)", printed.lower())),
+                  max(0, int(values.get("MemAvailable", 0)) - margin_kib))
 
 
 def reserve_command(pages: HugePages) -> tuple[str, ...]:
@@ -56,6 +61,13 @@ def _unreserved(hardware: ComputeHardware, kernel: Kernel) -> Iterator[str]:
     pages = hardware.huge_pages
     if pages and kernel.page_kib == pages.size_kib and kernel.pages < pages.count:
         yield f"it has {kernel.pages} of {pages.count} huge pages"
+
+
+def _short_of_memory(hardware: ComputeHardware, kernel: Kernel) -> Iterator[str]:
+    pages = hardware.huge_pages
+    needed_kib = (pages.count - kernel.pages) * pages.size_kib if pages else 0
+    if needed_kib > kernel.spare_kib:
+        yield f"the new huge pages need {needed_kib >> 10} MiB, and it can spare {kernel.spare_kib >> 10} MiB"
 
 
 def _unprepared(hardware: ComputeHardware, kernel: Kernel) -> Iterator[str]:
@@ -108,12 +120,14 @@ def probes(cluster: Cluster) -> Iterator[Probe]:
 
 
 def steps(cluster: Cluster) -> Iterator[Step]:
-    """They precede any start of nova-compute."""
+    """They precede the layer's files, because nova-compute's unit reserves the pages without a check."""
     computes = _computes(cluster)
     reserve = Step("compute: reserve huge pages", On.EACH,
                    {name: (Run(reserve_command(hardware.huge_pages), timeout_s=600.0),)
                     for name, hardware in computes.items() if hardware.huge_pages},
-                   "Nova counts them when it starts", unless=_HasHardware(computes, _unreserved))
+                   "Nova counts them when it starts", unless=_HasHardware(computes, _unreserved),
+                   only_if=_HasHardware(computes, _short_of_memory),
+                   refusal="lower the count of huge_pages, or drain the compute first")
     if reserve.do:
         yield reserve
     if computes:
