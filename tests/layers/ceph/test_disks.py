@@ -19,7 +19,7 @@ from fournines.blueprint.requests import Run, RunInUnit, UnixAsk
 from fournines.blueprint.snapshot import Snapshot
 from fournines.errors import Refused
 from fournines.layers.ceph import backup, health, procedures
-from fournines.layers.ceph.node import ceph_setup, wipe_disk
+from fournines.layers.ceph.node import ceph_rebuild, ceph_setup, wipe_disk
 from fournines.layers.node import db_volumes, osd_volumes
 from fournines.layers.node.osd_volumes import Osd
 from fournines.nodes.fake import FakeNode
@@ -39,6 +39,7 @@ class Host:
     in_cluster: tuple[Osd, ...] = (ONE, TWO)
     active: set[str] = field(default_factory=set)
     restarts: int = 0
+    lost_db: Osd | None = None
     changes: list[str] = field(default_factory=list)
 
     def set_up(self, *osds: Osd) -> None:
@@ -51,7 +52,8 @@ class Host:
         if argv[0] == "pvs":
             return json.dumps({"report": [{"pv": [
                 {"pv_name": path, "lv_path": f"/dev/vg/{osd.uuid}", "lv_tags": "ceph.cluster_fsid=ours,"
-                 f"ceph.osd_fsid={osd.uuid},ceph.osd_id={osd.number},ceph.type=block"}
+                 f"ceph.osd_fsid={osd.uuid},ceph.osd_id={osd.number},ceph.type=block"
+                 + (",ceph.db_device=/dev/gone/db" if osd == self.lost_db else "")}
                 for path, osd in self.disks.items() if isinstance(osd, Osd)]}]})
         if argv[0] == "ceph":
             return json.dumps([{"uuid": osd.uuid} for osd in self.in_cluster])
@@ -300,3 +302,10 @@ def test_a_used_db_device_stops_everything(host, db_rows, capsys):
     assert ceph_setup.main(["create-osds", "ours", "/dev/xb", "--db=/dev/xc"]) == 1
     assert "/dev/xc holds data" in capsys.readouterr().err
     assert host.changes == []
+
+
+def test_a_rebuild_skips_an_osd_without_its_db(host, monkeypatch):
+    monkeypatch.setattr(ceph_rebuild, "tool", host.tool)
+    host.disks.update({"/dev/xa": ONE, "/dev/xb": TWO})
+    host.lost_db = ONE
+    assert list(ceph_rebuild.blocks(Path("/dev/xa"), "ours")) == [Path(f"/dev/vg/{TWO.uuid}")]

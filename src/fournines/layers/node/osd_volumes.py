@@ -54,6 +54,11 @@ def volumes() -> list[Volume]:
     return list(dict.fromkeys(found))
 
 
+def has_lost_db(volume: Volume) -> bool:
+    """Without its DB, an OSD can be neither started nor read."""
+    return bool(volume.db) and not tool("lvs", volume.db, check=False)
+
+
 def enabled() -> list[Osd]:
     """The OSDs that ceph-volume has activated on this node. The list outlasts their disks."""
     return [Osd(*path.stem.split("-", 3)[2:]) for path in sorted(AT_BOOT.glob("ceph-volume@lvm-*.service"))]

@@ -18,7 +18,7 @@ from pathlib import Path
 
 sys.path.append("/usr/lib/fournines/python")   # see shipped_library.py
 from fournines.layers.node.disk_content import Refused, tool
-from fournines.layers.node.osd_volumes import volumes
+from fournines.layers.node.osd_volumes import has_lost_db, volumes
 
 DATA = Path("/var/lib/ceph")
 WORK = DATA / "tmp" / "fournines-rebuild"
@@ -49,7 +49,7 @@ def blocks(path: Path, fsid: str = "") -> Iterator[Path]:
             yield path
         return
     for volume in volumes():
-        if volume.cluster == fsid or volume.device == str(path.resolve()):
+        if (volume.cluster == fsid or volume.device == str(path.resolve())) and not has_lost_db(volume):
             tool("lvchange", "--activate", "y", *filter(None, (volume.path, volume.db)))
             yield Path(volume.path)
 

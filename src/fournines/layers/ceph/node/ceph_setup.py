@@ -16,7 +16,7 @@ from pathlib import Path
 sys.path.append("/usr/lib/fournines/python")   # see shipped_library.py
 from fournines.layers.node import db_volumes
 from fournines.layers.node.disk_content import Refused, holds, in_use, tool
-from fournines.layers.node.osd_volumes import Osd, Volume, enabled, volumes
+from fournines.layers.node.osd_volumes import Osd, Volume, enabled, has_lost_db, volumes
 
 DATA = Path("/var/lib/ceph")
 SOCKETS = Path("/run/ceph")
@@ -77,16 +77,12 @@ def active_osds() -> int:
     return len(_active())
 
 
-def _has_lost_db(volume: Volume) -> bool:
-    return bool(volume.db) and not tool("lvs", volume.db, check=False)
-
-
 def failed_osds(expected: int, active: set[str]) -> list[Osd]:
     """The OSDs whose disk is gone or unreadable, and those that keep crashing while others here run. If all
     crash, the cause is more likely their configuration."""
     if not (ours := enabled()):
         return []
-    present = {each.osd for each in volumes() if not _has_lost_db(each)}.intersection(ours)
+    present = {each.osd for each in volumes() if not has_lost_db(each)}.intersection(ours)
     crashing = [osd for osd in sorted(present) if active and osd.number not in active and int(
         tool("systemctl", "show", "--value", "--property=NRestarts", f"ceph-osd@{osd.number}")) >= CRASHES]
     return [*(osd for osd in ours if osd not in present and len(present) < expected), *crashing]
@@ -156,7 +152,7 @@ def _device_states(fsid: str, paths: list[str]) -> dict[str, str]:
     (ours, lost), real = _members(fsid, found), set(map(os.path.realpath, paths))
     result = {each.osd.uuid: PREPARED if _is_set_up(each.osd) else INACTIVE for each in ours}
     result |= {osd.uuid: FAILED for osd in lost}
-    result |= {volume.osd.uuid: FAILED for volume in ours if _has_lost_db(volume)}
+    result |= {volume.osd.uuid: FAILED for volume in ours if has_lost_db(volume)}
     rest = {path: _content(path, found) for path in paths
             if os.path.realpath(path) not in {each.device for each in ours}}
     moved = min(sum(each.device not in real for each in ours),
@@ -314,7 +310,7 @@ def _set_up_existing(fsid: str) -> None:
         stop_osd(osd)
         tool("systemctl", "disable", osd.unit)
     for volume in ours:
-        if not _is_set_up(volume.osd) and not _has_lost_db(volume):
+        if not _is_set_up(volume.osd) and not has_lost_db(volume):
             _activate(volume)
 
 
