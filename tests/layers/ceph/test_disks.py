@@ -182,6 +182,7 @@ class Cloud:
     """That of osd.1 in the cluster."""
     osds: tuple[str, ...] = (" ".join(ONE),)
     content: str = "blank"
+    db_problem: str = ""
     groups: str = "active+undersized+degraded"
     used: dict[str, object] = field(default_factory=dict)
     changes: list[str] = field(default_factory=list)
@@ -194,12 +195,14 @@ class Cloud:
             self.osds = ("1 new",) if verb == "replace-osd" else self.osds
         if "info" in argv and not self.uuid:
             return {"rc": 22, "stdout": "", "stderr": "Error EINVAL: osd.1 does not exist"}
+        if "check-db" in argv and self.db_problem:
+            return {"rc": 1, "stdout": "", "stderr": self.db_problem}
         outputs = {
             "info": {"uuid": self.uuid}, "describe": self.used,
             "pg": {"pg_summary": {"num_pg_by_state": [{"name": self.groups}]}},
             "disks": {"prepared": True, "blank": False, "usable": True, "problem": "", "osds": self.osds,
                       "failed": [each for each in self.osds if ONE.uuid in each],
-                      "contents": {argv[-1]: self.content}}}
+                      "contents": {word: self.content for word in argv if word.startswith("/dev/")}}}
         return {"rc": 0, "stdout": json.dumps(next((outputs[each] for each in outputs if each in argv), {}))}
 
     def run(self, operation):
@@ -214,7 +217,7 @@ class Cloud:
 @pytest.fixture
 def cloud(tmp_path, monkeypatch):
     monkeypatch.setenv("HOME", str(tmp_path))
-    text = CLOUD.read_text().replace("file_size: 10GiB", "devices: [/dev/sdb]")
+    text = CLOUD.read_text().replace("file_size: 10GiB", "devices: [/dev/sdb]\n    db_devices: [/dev/sdz]")
     (tmp_path / "cluster.yaml").write_text(text)
     opened = load(tmp_path / "cluster.yaml")
     nodes = {node.name: FakeNode(node.name) for node in opened.cluster.nodes}
@@ -309,3 +312,25 @@ def test_a_rebuild_skips_an_osd_without_its_db(host, monkeypatch):
     host.disks.update({"/dev/xa": ONE, "/dev/xb": TWO})
     host.lost_db = ONE
     assert list(ceph_rebuild.blocks(Path("/dev/xa"), "ours")) == [Path(f"/dev/vg/{TWO.uuid}")]
+
+
+def test_no_osd_is_purged_if_the_new_one_gets_no_db(cloud):
+    cloud.db_problem = "no room"
+    with pytest.raises(Refused, match=r"can get a DB.*no room"):
+        cloud.run(operations.replace_disk("ctl2", 1))
+    assert cloud.changes == []
+
+
+def test_the_db_check_counts_the_old_db_as_free(host, db_rows):
+    def check(osd, db_device):
+        return ceph_setup.main(["check-db", *osd, "ours", "/dev/xb", f"--db={db_device}", "--db-slots=2"])
+
+    host.disks.update({"/dev/xb": "blank", "/dev/xc": SYSTEM})
+    assert check(ONE, "/dev/xb") == check(ONE, "/dev/xc") == 1
+    group = {"vg_name": "fast", "vg_tags": "fournines.db=ours"}
+    db_rows["vg"].append({**group, "vg_extent_size": "4", "vg_extent_count": "100", "vg_free_count": "0",
+                          "lv_count": "2"})
+    db_rows["lv"].append({**group, "lv_name": "osd-db-a", "lv_size": "200",
+                          "lv_tags": f"ceph.osd_fsid={ONE.uuid}"})
+    assert (check(ONE, "/dev/xc"), check(TWO, "/dev/xc")) == (0, 1)
+    assert host.changes == []

@@ -17,6 +17,7 @@ from fournines.layers.ceph.topology import Topology
 from fournines.layers.shipped_library import library, run_once, script
 
 USED_DISK, _UUID, _MAY_STOP = "ceph.used disk", "ceph.osd uuid", "ceph.osd may stop"
+_DB_FITS = "ceph.db fits"
 _WIPE = "wipe_disk.py"
 
 
@@ -95,7 +96,7 @@ def replace(ceph: Topology, node: str, osd: str, device: str) -> Work:
                                      *health.db_arguments(ceph, node)),
                                     timeout_s=procedures.FORMAT_S),)},
                   f"it takes the place of osd.{number}", unless=replaced, needs=(purge.name,))
-    return Work(
+    work = Work(
         (stop, purge, create),
         (lost_osds.inactive_probe(ceph.monitors),
          Probe(_UUID, dict.fromkeys(ceph.monitors, monitors("info", number, "--format=json")), _parse_uuid),
@@ -105,6 +106,14 @@ def replace(ceph: Topology, node: str, osd: str, device: str) -> Work:
          Invariant(f"Ceph serves all data without osd.{number}", may_stop,
                    "wait until it has recovered: ceph status")),
         (f"osd.{number} on {node}, whose data are rebuilt on {device} from the other replicas",))
+    if not ceph.spec.db_devices_of(node):
+        return work
+    check = Run((*NODE_PYTHON, SETUP, "check-db", number, uuid, ceph.fsid, device,
+                 *health.db_arguments(ceph, node)), check=False, timeout_s=procedures.COMMAND_S)
+    fits = Either((purged, OnEvery((node,), Fact(_DB_FITS, "ok", reason="reason"))))
+    return work + Work(probes=(Probe(_DB_FITS, {node: check}, departure.parse_safe, costly=True),),
+                       requires=(Invariant("the new OSD can get a DB", fits,
+                                           "correct the DB devices, db_size or --device"),))
 
 
 def refill(ceph: Topology, node: str) -> Work:

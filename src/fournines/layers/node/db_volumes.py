@@ -8,12 +8,13 @@ from __future__ import annotations
 
 import json
 import os
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from fournines.layers.node.disk_content import Refused, tool
 
 _PREFIX = "osd-db-"
+_METADATA_BYTES = 1 << 20
 
 
 class Layout(NamedTuple):
@@ -46,23 +47,42 @@ def add_device(fsid: str, device: str) -> None:
     tool("vgcreate", "--addtag", _tag(fsid), f"ceph-db-{os.urandom(8).hex()}", device)
 
 
+def _unused(fsid: str, members: set[str]) -> Iterator[dict[str, str]]:
+    for row in _report("lv", fsid, "lv_name,lv_tags,lv_size"):
+        tags = dict(tag.split("=", 1) for tag in row["lv_tags"].split(",") if "=" in tag)
+        if row["lv_name"].startswith(_PREFIX) and tags.get("ceph.osd_fsid") not in members:
+            yield row
+
+
 def reclaim(fsid: str, members: set[str]) -> None:
     """Remove the volumes of purged OSDs and interrupted attempts. ``members`` are the UUIDs of all OSDs that
     the monitors know. LVM refuses a volume that is open."""
-    for row in _report("lv", fsid, "lv_name,lv_tags"):
-        tags = dict(tag.split("=", 1) for tag in row["lv_tags"].split(",") if "=" in tag)
-        if row["lv_name"].startswith(_PREFIX) and tags.get("ceph.osd_fsid") not in members:
-            tool("lvremove", "--yes", f"{row['vg_name']}/{row['lv_name']}")
+    for row in _unused(fsid, members):
+        tool("lvremove", "--yes", f"{row['vg_name']}/{row['lv_name']}")
+
+
+def check_room(fsid: str, layout: Layout, members: set[str], new_devices: Sequence[str]) -> None:
+    """Raises Refused if ``allocate`` would, after ``add_device`` and ``reclaim``. Changes nothing."""
+    sizes = [int(tool("blockdev", "--getsize64", device)) - _METADATA_BYTES for device in new_devices]
+    if all(size < layout.size_bytes for size in sizes):
+        _place(fsid, layout, list(_unused(fsid, members)))
 
 
 def allocate(fsid: str, layout: Layout) -> str:
     """Create a volume on the device with the fewest that has room. Returns GROUP/NAME."""
+    group, extents = _place(fsid, layout)
+    name = _PREFIX + os.urandom(8).hex()
+    tool("lvcreate", "--yes", "--extents", str(extents), "--name", name, group)
+    return f"{group}/{name}"
+
+
+def _place(fsid: str, layout: Layout, freed: Sequence[dict[str, str]] = ()) -> tuple[str, int]:
+    """The group and the extents of the next volume."""
     for group in sorted(groups(fsid), key=lambda group: int(group["lv_count"])):
-        extents = (layout.size_bytes // int(group["vg_extent_size"])
-                   or int(group["vg_extent_count"]) // layout.slots)
-        if extents <= int(group["vg_free_count"]):
-            name = _PREFIX + os.urandom(8).hex()
-            tool("lvcreate", "--yes", "--extents", str(extents), "--name", name, group["vg_name"])
-            return f"{group['vg_name']}/{name}"
+        extent_bytes = int(group["vg_extent_size"])
+        extents = layout.size_bytes // extent_bytes or int(group["vg_extent_count"]) // layout.slots
+        freed_bytes = sum(int(row["lv_size"]) for row in freed if row["vg_name"] == group["vg_name"])
+        if extents <= int(group["vg_free_count"]) + freed_bytes // extent_bytes:
+            return group["vg_name"], extents
     raise Refused(f"no room for another DB on {', '.join(layout.devices)}: add a DB device, write a smaller "
                   "db_size, or run ceph osd purge for OSDs whose disks are gone")

@@ -286,12 +286,16 @@ def disks(fsid: str, paths: list[str], file_size: int, db: db_volumes.Layout = N
             "osds": [" ".join(osd) for osd in enabled()], "failed": [" ".join(osd) for osd in failed]}
 
 
+def _known_uuids() -> set[str]:
+    return {osd["uuid"] for osd in json.loads(tool(*LIST_OSDS))}
+
+
 def _format(device: str, fsid: str, db: db_volumes.Layout) -> None:
     arguments = ["--data", device]
     if db.devices:
         for path in _new_db_devices(fsid, db, [device]):
             db_volumes.add_device(fsid, path)
-        db_volumes.reclaim(fsid, {osd["uuid"] for osd in json.loads(tool(*LIST_OSDS))})
+        db_volumes.reclaim(fsid, _known_uuids())
         arguments += ["--block.db", db_volumes.allocate(fsid, db)]
     tool("ceph-volume", "lvm", "create", "--bluestore", *arguments, timeout_s=FORMAT_TIMEOUT_S)
 
@@ -346,6 +350,11 @@ def stop_osd(osd: Osd) -> None:
         tool("dmsetup", "remove", "--retry", mapping.name, check=False)
 
 
+def check_db(osd: Osd, fsid: str, device: str, db: db_volumes.Layout) -> None:
+    """Raises Refused unless an OSD on ``device`` can get a DB once ``osd`` is purged."""
+    db_volumes.check_room(fsid, db, _known_uuids() - {osd.uuid}, _new_db_devices(fsid, db, [device]))
+
+
 def replace_osd(osd: Osd, fsid: str, device: str, db: db_volumes.Layout = NO_DB) -> None:
     """The old OSD is forgotten last, which tells a repeated run that the replacement is complete."""
     state = device_state(device, fsid)
@@ -371,7 +380,8 @@ def main(argv: list[str]) -> int:
         command.add_argument("fsid")
         command.add_argument("--file-size", type=int, default=0, help="the paths are files of so many bytes")
         command.add_argument("paths", nargs="+")
-    for name, more in (("stop-osd", ()), ("replace-osd", ("fsid", "device"))):
+    for name, more in (("check-db", ("fsid", "device")), ("stop-osd", ()),
+                       ("replace-osd", ("fsid", "device"))):
         command = commands.add_parser(name, help="a part of fournines ceph replace-disk")
         for argument in ("number", "uuid", *more):
             command.add_argument(argument)
@@ -386,6 +396,8 @@ def main(argv: list[str]) -> int:
             create_monitor(given.fsid, given.name, given.new)
         elif given.command == "osds":
             print(json.dumps(local_osds(given.expected)))
+        elif given.command == "check-db":
+            check_db(Osd(given.number, given.uuid), given.fsid, given.device, db)
         elif given.command == "stop-osd":
             stop_osd(Osd(given.number, given.uuid))
         elif given.command == "replace-osd":
