@@ -278,10 +278,10 @@ def test_the_modules_start_only_after_existing_data_are_held_in_place(cloud):
 
 @pytest.fixture
 def db_rows(host, monkeypatch):
-    """What vgs and lvs report."""
-    rows = {"vg": [], "lv": []}
+    """What vgs, lvs and pvs report."""
+    rows = {"vg": [], "lv": [], "pv": []}
     monkeypatch.setattr(db_volumes, "tool", lambda *argv: json.dumps({"report": [rows]})
-                        if argv[0] in ("vgs", "lvs") else host.tool(*argv))
+                        if argv[0] in ("vgs", "lvs", "pvs") else host.tool(*argv))
     return rows
 
 
@@ -334,3 +334,12 @@ def test_the_db_check_counts_the_old_db_as_free(host, db_rows):
                           "lv_tags": f"ceph.osd_fsid={ONE.uuid}"})
     assert (check(ONE, "/dev/xc"), check(TWO, "/dev/xc")) == (0, 1)
     assert host.changes == []
+
+
+@pytest.mark.parametrize(("named", "usable"), [
+    (["/dev/xc"], False), (["/dev/disk/by-id/absent"], False),
+    (["/dev/xa"], True), (["/dev/xa", "/dev/xc"], True), (["/dev/renamed"], True)])
+def test_a_db_device_that_left_the_file_gets_no_new_db(host, db_rows, named, usable):
+    db_rows["vg"] = db_rows["pv"] = [{"vg_tags": "fournines.db=ours", "pv_name": "/dev/xa"}]
+    host.disks.update({"/dev/xa": "data: LVM2_member", "/dev/xb": "blank", "/dev/xc": "blank"})
+    assert ceph_setup.disks("ours", ["/dev/xb"], 0, db_volumes.Layout(named))["usable"] is usable

@@ -42,6 +42,11 @@ def groups(fsid: str) -> list[dict[str, str]]:
     return _report("vg", fsid, "vg_extent_size,vg_extent_count,vg_free_count,lv_count")
 
 
+def devices(fsid: str) -> set[str]:
+    """The devices of the cluster's volume groups, by today's names."""
+    return {os.path.realpath(row["pv_name"]) for row in _report("pv", fsid, "pv_name")}
+
+
 def add_device(fsid: str, device: str) -> None:
     """The caller has checked that it is blank."""
     tool("vgcreate", "--addtag", _tag(fsid), f"ceph-db-{os.urandom(8).hex()}", device)

@@ -230,8 +230,20 @@ def _uuid_of(pending: Path) -> str:
     return str(uuid.uuid5(uuid.NAMESPACE_OID, pending.read_text()))
 
 
+def _refuse_unnamed_db_devices(fsid: str, db: db_volumes.Layout) -> None:
+    """They would get new DBs. A name such as /dev/sdb may stand for one after a boot, unless it is blank."""
+    used = db_volumes.devices(fsid)
+    unnamed = sorted(used.difference(map(os.path.realpath, db.devices)))
+    renamed = [path for path in db.devices if os.path.realpath(path) not in used
+               and not path.startswith("/dev/disk/") and _content(path, []) != BLANK]
+    if len(unnamed) > len(renamed):
+        raise Refused(f"the cluster file does not name the DB device {', '.join(unnamed)}: add its "
+                      "/dev/disk/by-id path, or stop its OSDs and wipe it")
+
+
 def _new_db_devices(fsid: str, db: db_volumes.Layout, data_devices: list[str]) -> list[str]:
     """The DB devices that have no volume group yet. Raises Refused unless exactly so many are blank."""
+    _refuse_unnamed_db_devices(fsid, db)
     missing = len(db.devices) - len(db_volumes.groups(fsid))
     if missing <= 0:
         return []
