@@ -5,6 +5,7 @@ from __future__ import annotations
 import base64
 import dataclasses
 import subprocess
+from pathlib import Path
 
 import pytest
 
@@ -239,3 +240,12 @@ def test_monitors_and_clients_have_recovered_before_an_osd_is_reported(target_s)
         slowest = max(timers.osd_heartbeat_grace,
                       timers.mon_client_ping_timeout + timers.mon_client_ping_interval)
         assert slowest + timers.osd_mon_report_interval <= target_s * 0.75
+
+
+def test_the_file_may_name_a_client_cinder_backup(tmp_path):
+    text = (Path(__file__).parents[2] / "lab" / "clusters" / "virtual-machine.yaml").read_text()
+    (tmp_path / "cluster.yaml").write_text(text.replace("user: tester", "user: cinder-backup"))
+    blueprint = open_cluster(tmp_path / "cluster.yaml").blueprint_with_placeholders()
+    [request] = blueprint.step(procedures.USERS).do["ctl1"]
+    assert "[client.cinder-backup]" in request.stdin
+    assert "[client.cinder]" not in request.stdin

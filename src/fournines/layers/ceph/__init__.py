@@ -85,7 +85,7 @@ def contribute(site: Site) -> Contribution:
     names = [node.name for node in nodes]
     pools = users.pools(clients)
     device_classes.check(spec, pools)
-    earlier = users.without_backup_user(clients)
+    earlier = users.without_backup_user(clients, spec.clients)
     meanwhile = (*clients, *earlier)   # both users may write backups until cinder-backup has restarted
     usable = Either(tuple(dict.fromkeys(_usable(site, ceph, requests)
                                         for requests in (clients, meanwhile, earlier))))

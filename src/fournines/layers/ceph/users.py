@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import json
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, replace
 from pathlib import PurePosixPath
 
@@ -78,10 +78,12 @@ def former(clients: Iterable[RbdClient]) -> tuple[User, ...]:
                  for user in rbd_users(clients).values())
 
 
-def without_backup_user(clients: Iterable[RbdClient]) -> tuple[RbdClient, ...]:
-    """The requests of earlier versions, in which the user cinder also wrote the backups."""
-    return tuple(replace(client, user="cinder") if client.user == BACKUP_USER else client
-                 for client in clients)
+def without_backup_user(clients: Iterable[RbdClient],
+                        in_file: Collection[RbdClient]) -> tuple[RbdClient, ...]:
+    """The requests of earlier versions, in which the user cinder also wrote the backups. Those of the
+    cluster file have not changed."""
+    return tuple(replace(client, user="cinder") if client.user == BACKUP_USER and client not in in_file
+                 else client for client in clients)
 
 
 def imported(monitors: Iterable[str], clients: Iterable[RbdClient]) -> tuple[User, ...]:
