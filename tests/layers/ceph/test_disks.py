@@ -343,3 +343,10 @@ def test_a_db_device_that_left_the_file_gets_no_new_db(host, db_rows, named, usa
     db_rows["vg"] = db_rows["pv"] = [{"vg_tags": "fournines.db=ours", "pv_name": "/dev/xa"}]
     host.disks.update({"/dev/xa": "data: LVM2_member", "/dev/xb": "blank", "/dev/xc": "blank"})
     assert ceph_setup.disks("ours", ["/dev/xb"], 0, db_volumes.Layout(named))["usable"] is usable
+
+
+def test_a_lost_db_stops_only_a_reinstalled_node(host):
+    host.disks["/dev/xa"] = host.lost_db = ONE
+    assert report("/dev/xa").problem == "/dev/xa has lost its DB: run fournines ceph wipe-disk --destroy-osd"
+    host.set_up(ONE)
+    assert report("/dev/xa").usable

@@ -152,7 +152,9 @@ def _device_states(fsid: str, paths: list[str]) -> dict[str, str]:
     (ours, lost), real = _members(fsid, found), set(map(os.path.realpath, paths))
     result = {each.osd.uuid: PREPARED if _is_set_up(each.osd) else INACTIVE for each in ours}
     result |= {osd.uuid: FAILED for osd in lost}
-    result |= {volume.osd.uuid: FAILED for volume in ours if has_lost_db(volume)}
+    for volume in filter(has_lost_db, ours):   # replace-disk does not know those of a reinstalled node
+        problem = f"{volume.device} has lost its DB: run fournines ceph wipe-disk --destroy-osd"
+        result[volume.osd.uuid] = FAILED if volume.osd in enabled() else problem
     rest = {path: _content(path, found) for path in paths
             if os.path.realpath(path) not in {each.device for each in ours}}
     moved = min(sum(each.device not in real for each in ours),
