@@ -350,3 +350,9 @@ def test_a_lost_db_stops_only_a_reinstalled_node(host):
     assert report("/dev/xa").problem == "/dev/xa has lost its DB: run fournines ceph wipe-disk --destroy-osd"
     host.set_up(ONE)
     assert report("/dev/xa").usable
+
+
+def test_a_shared_db_device_names_all_its_current_osds(tmp_path):
+    ring = '"ceph.osd_id=2"\0seqno = 9 "ceph.osd_id=7"\0seqno = 10 "ceph.cluster_fsid=ours" "ceph.osd_id=1" '
+    (tmp_path / "disk").write_bytes(bytes(wipe_disk.LVM_RING_START) + ring.encode())
+    assert wipe_disk.osd_on(str(tmp_path / "disk"), ["LVM2_member"]) == ("osd.1, osd.2", "ours")

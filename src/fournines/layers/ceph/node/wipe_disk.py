@@ -17,6 +17,7 @@ from collections.abc import Iterator
 from typing import Any
 
 LVM_METADATA = 1 << 20
+LVM_RING_START = 4608   # where a version of the metadata continues when it reaches the end
 
 
 def output(*argv: str, check: bool = True) -> str:
@@ -59,12 +60,16 @@ def uses(found: list[dict[str, Any]]) -> Iterator[str]:
 
 
 def osd_on(name: str, kinds: list[str]) -> tuple[str, str]:
-    """The name of the OSD on a device and its cluster's fsid. LVM keeps its tags as text."""
+    """The OSDs with data or a DB on a device, and their cluster's fsid. LVM keeps its tags as text."""
     if "LVM2_member" in kinds:
         with open(name, "rb") as disk:
-            tags = dict(re.findall(r'"ceph\.(\w+)=([\w-]+)"', disk.read(LVM_METADATA).decode("latin-1")))
-        if "osd_id" in tags:
-            return f"osd.{tags['osd_id']}", tags.get("cluster_fsid", "unknown")
+            text = disk.read(LVM_METADATA).decode("latin-1")
+        versions = re.findall(r"seqno = (\d+)([^\0]*)", text + text[LVM_RING_START:])
+        if with_osds := [version for version in versions if "ceph.osd_id=" in version[1]]:
+            text = max(with_osds, key=lambda version: int(version[0]))[1]   # earlier ones name replaced OSDs
+        tags = re.findall(r'"ceph\.(\w+)=([\w-]+)"', text)
+        if osds := sorted({f"osd.{value}" for key, value in tags if key == "osd_id"}):
+            return ", ".join(osds), dict(tags).get("cluster_fsid", "unknown")
     return ("an OSD", "unknown") if "ceph_bluestore" in kinds else ("", "")
 
 
