@@ -145,6 +145,7 @@ def test_a_group_needs_room_for_any_one_compute(blueprint, used_mb, status, hold
     ("gateway]}", "gateway], aggregate: true}", "has no compute"),
     ("tls: {}", "config: {nova: {filter_scheduler: {enabled_filters: [ComputeFilter]}}}", "lacks NUMA"),
     ("tls: {}", "config: {nova: {libvirt: {cpu_mode: host-passthrough}}}", "conflicts"),
+    ("tls: {}", "config: {nova: {compute: {cpu_shared_set: 0-3}}}", "conflicts"),
     ("/dev/nvme0n1", "/dev/sdb", "twice"),
     (", storage: 10.30.0.105", "", "no address in network storage"),
     ("physical_network: physnet2, vlan: 200, instances: true,", "", "same segment"),

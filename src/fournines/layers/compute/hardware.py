@@ -12,7 +12,8 @@ from fournines.cluster.wording import proposal
 from fournines.findings import Finding, Severity
 from fournines.layers.compute.spec import ComputeSpec
 
-_BEFORE_CPU_SETS = ("vcpu_pin_set", "reserved_host_cpus")   # Nova refuses them beside a CPU set
+# Nova refuses the first two beside a CPU set, and CPU sets that overlap.
+_CPU_OPTIONS = ("vcpu_pin_set", "reserved_host_cpus", "cpu_dedicated_set", "cpu_shared_set")
 
 
 def _options(hardware: ComputeHardware, aliases: tuple[str, ...]) -> dict[str, dict[str, ini.Value]]:
@@ -62,5 +63,6 @@ def problems(cluster: Cluster, spec: ComputeSpec) -> Iterator[Finding]:
         sections = _options(hardware, aliases)
         for option in (*cluster.config, *cluster.node(name).config):
             if option.service == "nova" and (option.name in sections.get(section_of(option.section), ())
-                                             or (option.name in _BEFORE_CPU_SETS and "compute" in sections)):
-                yield error(f"{option} conflicts with the computes' hardware", "remove it from config")
+                                             or (option.name in _CPU_OPTIONS and "compute" in sections)):
+                yield error(f"{option} conflicts with the computes' hardware",
+                            "remove it from config, and use only hardware for this")
