@@ -30,3 +30,17 @@ def test_no_client_and_no_directory_takes_all_slots(example_site: Site, tmp_path
     assert seen["order"][:2] == ["/v3/auth/tokens", "/service"]
     assert seen["order"][-4:] == ["/busy"] * 4
     assert seen["directory"] == {"slots": 6, "local": [200] * 3, "statuses": {"500": 24}, "sent": 24}
+
+
+def test_services_are_no_tenants_on_a_vip_outside_management(example_site: Site) -> None:
+    def sources(site: Site) -> set[str]:
+        lines = artifacts.haproxy_text(site, site.cluster.node("ctl1")).splitlines()
+        return {line.split()[-1] for line in lines if "acl management src" in line}
+
+    cluster = example_site.cluster
+    management = str(cluster.networks["management"].cidr)
+    vip = replace(cluster.service_vip, network="replication", address=cluster.networks["replication"].cidr[5])
+    moved = replace(example_site, cluster=replace(cluster, vips={**cluster.vips, vip.name: vip}))
+    nodes = {str(node.replication) for node in cluster.nodes}
+    assert sources(example_site) == {management}
+    assert sources(moved) == {management, str(vip.address), *nodes}

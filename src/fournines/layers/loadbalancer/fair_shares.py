@@ -106,14 +106,24 @@ def _ldap_logins(listener: Listener) -> Iterator[Line]:
            "if", "METH_POST", "{", "path_beg", listener.repeatable_post, "}", "ldap_user")
 
 
+def _service_sources(site: Site) -> Iterator[str]:
+    """Where the cloud's own requests come from. Tenants may share the network of the service VIP."""
+    cluster, vip = site.cluster, site.cluster.service_vip
+    yield from map(str, cluster.networks["management"].subnets)
+    if vip.network != "management":
+        yield str(vip.address)
+        yield from (str(node.addresses[vip.network]) for node in cluster.nodes
+                    if vip.network in node.addresses)
+
+
 def _clients(site: Site, listener: Listener) -> Iterator[Line]:
     """Rules that read ``txn.client`` do nothing for a request that has none."""
     yield _table()
     if listener.client_header:
         yield ("http-request", "set-var(txn.client)", f"req.hdr({listener.client_header})")
     else:
-        for subnet in site.cluster.networks["management"].subnets:
-            yield ("acl", "management", "src", str(subnet))
+        for source in _service_sources(site):
+            yield ("acl", "management", "src", source)
         yield ("http-request", "set-var(txn.client)", "src", "if", "!management")
         yield ("http-request", "set-priority-offset", f"int({_MANAGEMENT_OFFSET_MS})", "if", "management")
         if listener.repeatable_post:   # a GET there validates a token, and holds a slot of another API
