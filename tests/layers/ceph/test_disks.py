@@ -19,7 +19,7 @@ from fournines.blueprint.requests import Run, RunInUnit, UnixAsk
 from fournines.blueprint.snapshot import Snapshot
 from fournines.errors import Refused
 from fournines.layers.ceph import backup, health, procedures
-from fournines.layers.ceph.node import ceph_setup, wipe_disk
+from fournines.layers.ceph.node import ceph_rebuild, ceph_setup, wipe_disk
 from fournines.layers.node import db_volumes, osd_volumes
 from fournines.layers.node.osd_volumes import Osd
 from fournines.nodes.fake import FakeNode
@@ -39,6 +39,7 @@ class Host:
     in_cluster: tuple[Osd, ...] = (ONE, TWO)
     active: set[str] = field(default_factory=set)
     restarts: int = 0
+    lost_db: Osd | None = None
     changes: list[str] = field(default_factory=list)
 
     def set_up(self, *osds: Osd) -> None:
@@ -51,7 +52,8 @@ class Host:
         if argv[0] == "pvs":
             return json.dumps({"report": [{"pv": [
                 {"pv_name": path, "lv_path": f"/dev/vg/{osd.uuid}", "lv_tags": "ceph.cluster_fsid=ours,"
-                 f"ceph.osd_fsid={osd.uuid},ceph.osd_id={osd.number},ceph.type=block"}
+                 f"ceph.osd_fsid={osd.uuid},ceph.osd_id={osd.number},ceph.type=block"
+                 + (",ceph.db_device=/dev/gone/db" if osd == self.lost_db else "")}
                 for path, osd in self.disks.items() if isinstance(osd, Osd)]}]})
         if argv[0] == "ceph":
             return json.dumps([{"uuid": osd.uuid} for osd in self.in_cluster])
@@ -180,6 +182,7 @@ class Cloud:
     """That of osd.1 in the cluster."""
     osds: tuple[str, ...] = (" ".join(ONE),)
     content: str = "blank"
+    db_problem: str = ""
     groups: str = "active+undersized+degraded"
     used: dict[str, object] = field(default_factory=dict)
     changes: list[str] = field(default_factory=list)
@@ -192,12 +195,14 @@ class Cloud:
             self.osds = ("1 new",) if verb == "replace-osd" else self.osds
         if "info" in argv and not self.uuid:
             return {"rc": 22, "stdout": "", "stderr": "Error EINVAL: osd.1 does not exist"}
+        if "check-db" in argv and self.db_problem:
+            return {"rc": 1, "stdout": "", "stderr": self.db_problem}
         outputs = {
             "info": {"uuid": self.uuid}, "describe": self.used,
             "pg": {"pg_summary": {"num_pg_by_state": [{"name": self.groups}]}},
             "disks": {"prepared": True, "blank": False, "usable": True, "problem": "", "osds": self.osds,
                       "failed": [each for each in self.osds if ONE.uuid in each],
-                      "contents": {argv[-1]: self.content}}}
+                      "contents": {word: self.content for word in argv if word.startswith("/dev/")}}}
         return {"rc": 0, "stdout": json.dumps(next((outputs[each] for each in outputs if each in argv), {}))}
 
     def run(self, operation):
@@ -212,7 +217,7 @@ class Cloud:
 @pytest.fixture
 def cloud(tmp_path, monkeypatch):
     monkeypatch.setenv("HOME", str(tmp_path))
-    text = CLOUD.read_text().replace("file_size: 10GiB", "devices: [/dev/sdb]")
+    text = CLOUD.read_text().replace("file_size: 10GiB", "devices: [/dev/sdb]\n    db_devices: [/dev/sdz]")
     (tmp_path / "cluster.yaml").write_text(text)
     opened = load(tmp_path / "cluster.yaml")
     nodes = {node.name: FakeNode(node.name) for node in opened.cluster.nodes}
@@ -273,10 +278,10 @@ def test_the_modules_start_only_after_existing_data_are_held_in_place(cloud):
 
 @pytest.fixture
 def db_rows(host, monkeypatch):
-    """What vgs and lvs report."""
-    rows = {"vg": [], "lv": []}
+    """What vgs, lvs and pvs report."""
+    rows = {"vg": [], "lv": [], "pv": []}
     monkeypatch.setattr(db_volumes, "tool", lambda *argv: json.dumps({"report": [rows]})
-                        if argv[0] in ("vgs", "lvs") else host.tool(*argv))
+                        if argv[0] in ("vgs", "lvs", "pvs") else host.tool(*argv))
     return rows
 
 
@@ -300,3 +305,54 @@ def test_a_used_db_device_stops_everything(host, db_rows, capsys):
     assert ceph_setup.main(["create-osds", "ours", "/dev/xb", "--db=/dev/xc"]) == 1
     assert "/dev/xc holds data" in capsys.readouterr().err
     assert host.changes == []
+
+
+def test_a_rebuild_skips_an_osd_without_its_db(host, monkeypatch):
+    monkeypatch.setattr(ceph_rebuild, "tool", host.tool)
+    host.disks.update({"/dev/xa": ONE, "/dev/xb": TWO})
+    host.lost_db = ONE
+    assert list(ceph_rebuild.blocks(Path("/dev/xa"), "ours")) == [Path(f"/dev/vg/{TWO.uuid}")]
+
+
+def test_no_osd_is_purged_if_the_new_one_gets_no_db(cloud):
+    cloud.db_problem = "no room"
+    with pytest.raises(Refused, match=r"can get a DB.*no room"):
+        cloud.run(operations.replace_disk("ctl2", 1))
+    assert cloud.changes == []
+
+
+def test_the_db_check_counts_the_old_db_as_free(host, db_rows):
+    def check(osd, db_device):
+        return ceph_setup.main(["check-db", *osd, "ours", "/dev/xb", f"--db={db_device}", "--db-slots=2"])
+
+    host.disks.update({"/dev/xb": "blank", "/dev/xc": SYSTEM})
+    assert check(ONE, "/dev/xb") == check(ONE, "/dev/xc") == 1
+    group = {"vg_name": "fast", "vg_tags": "fournines.db=ours"}
+    db_rows["vg"].append({**group, "vg_extent_size": "4", "vg_extent_count": "100", "vg_free_count": "0",
+                          "lv_count": "2"})
+    db_rows["lv"].append({**group, "lv_name": "osd-db-a", "lv_size": "200",
+                          "lv_tags": f"ceph.osd_fsid={ONE.uuid}"})
+    assert (check(ONE, "/dev/xc"), check(TWO, "/dev/xc")) == (0, 1)
+    assert host.changes == []
+
+
+@pytest.mark.parametrize(("named", "usable"), [
+    (["/dev/xc"], False), (["/dev/disk/by-id/absent"], False),
+    (["/dev/xa"], True), (["/dev/xa", "/dev/xc"], True), (["/dev/renamed"], True)])
+def test_a_db_device_that_left_the_file_gets_no_new_db(host, db_rows, named, usable):
+    db_rows["vg"] = db_rows["pv"] = [{"vg_tags": "fournines.db=ours", "pv_name": "/dev/xa"}]
+    host.disks.update({"/dev/xa": "data: LVM2_member", "/dev/xb": "blank", "/dev/xc": "blank"})
+    assert ceph_setup.disks("ours", ["/dev/xb"], 0, db_volumes.Layout(named))["usable"] is usable
+
+
+def test_a_lost_db_stops_only_a_reinstalled_node(host):
+    host.disks["/dev/xa"] = host.lost_db = ONE
+    assert report("/dev/xa").problem == "/dev/xa has lost its DB: run fournines ceph wipe-disk --destroy-osd"
+    host.set_up(ONE)
+    assert report("/dev/xa").usable
+
+
+def test_a_shared_db_device_names_all_its_current_osds(tmp_path):
+    ring = '"ceph.osd_id=2"\0seqno = 9 "ceph.osd_id=7"\0seqno = 10 "ceph.cluster_fsid=ours" "ceph.osd_id=1" '
+    (tmp_path / "disk").write_bytes(bytes(wipe_disk.LVM_RING_START) + ring.encode())
+    assert wipe_disk.osd_on(str(tmp_path / "disk"), ["LVM2_member"]) == ("osd.1, osd.2", "ours")

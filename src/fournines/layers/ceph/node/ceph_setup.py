@@ -16,7 +16,7 @@ from pathlib import Path
 sys.path.append("/usr/lib/fournines/python")   # see shipped_library.py
 from fournines.layers.node import db_volumes
 from fournines.layers.node.disk_content import Refused, holds, in_use, tool
-from fournines.layers.node.osd_volumes import Osd, Volume, enabled, volumes
+from fournines.layers.node.osd_volumes import Osd, Volume, enabled, has_lost_db, volumes
 
 DATA = Path("/var/lib/ceph")
 SOCKETS = Path("/run/ceph")
@@ -77,16 +77,12 @@ def active_osds() -> int:
     return len(_active())
 
 
-def _has_lost_db(volume: Volume) -> bool:
-    return bool(volume.db) and not tool("lvs", volume.db, check=False)
-
-
 def failed_osds(expected: int, active: set[str]) -> list[Osd]:
     """The OSDs whose disk is gone or unreadable, and those that keep crashing while others here run. If all
     crash, the cause is more likely their configuration."""
     if not (ours := enabled()):
         return []
-    present = {each.osd for each in volumes() if not _has_lost_db(each)}.intersection(ours)
+    present = {each.osd for each in volumes() if not has_lost_db(each)}.intersection(ours)
     crashing = [osd for osd in sorted(present) if active and osd.number not in active and int(
         tool("systemctl", "show", "--value", "--property=NRestarts", f"ceph-osd@{osd.number}")) >= CRASHES]
     return [*(osd for osd in ours if osd not in present and len(present) < expected), *crashing]
@@ -156,7 +152,9 @@ def _device_states(fsid: str, paths: list[str]) -> dict[str, str]:
     (ours, lost), real = _members(fsid, found), set(map(os.path.realpath, paths))
     result = {each.osd.uuid: PREPARED if _is_set_up(each.osd) else INACTIVE for each in ours}
     result |= {osd.uuid: FAILED for osd in lost}
-    result |= {volume.osd.uuid: FAILED for volume in ours if _has_lost_db(volume)}
+    for volume in filter(has_lost_db, ours):   # replace-disk does not know those of a reinstalled node
+        problem = f"{volume.device} has lost its DB: run fournines ceph wipe-disk --destroy-osd"
+        result[volume.osd.uuid] = FAILED if volume.osd in enabled() else problem
     rest = {path: _content(path, found) for path in paths
             if os.path.realpath(path) not in {each.device for each in ours}}
     moved = min(sum(each.device not in real for each in ours),
@@ -234,8 +232,20 @@ def _uuid_of(pending: Path) -> str:
     return str(uuid.uuid5(uuid.NAMESPACE_OID, pending.read_text()))
 
 
+def _refuse_unnamed_db_devices(fsid: str, db: db_volumes.Layout) -> None:
+    """They would get new DBs. A name such as /dev/sdb may stand for one after a boot, unless it is blank."""
+    used = db_volumes.devices(fsid)
+    unnamed = sorted(used.difference(map(os.path.realpath, db.devices)))
+    renamed = [path for path in db.devices if os.path.realpath(path) not in used
+               and not path.startswith("/dev/disk/") and _content(path, []) != BLANK]
+    if len(unnamed) > len(renamed):
+        raise Refused(f"the cluster file does not name the DB device {', '.join(unnamed)}: add its "
+                      "/dev/disk/by-id path, or stop its OSDs and wipe it")
+
+
 def _new_db_devices(fsid: str, db: db_volumes.Layout, data_devices: list[str]) -> list[str]:
     """The DB devices that have no volume group yet. Raises Refused unless exactly so many are blank."""
+    _refuse_unnamed_db_devices(fsid, db)
     missing = len(db.devices) - len(db_volumes.groups(fsid))
     if missing <= 0:
         return []
@@ -290,12 +300,16 @@ def disks(fsid: str, paths: list[str], file_size: int, db: db_volumes.Layout = N
             "osds": [" ".join(osd) for osd in enabled()], "failed": [" ".join(osd) for osd in failed]}
 
 
+def _known_uuids() -> set[str]:
+    return {osd["uuid"] for osd in json.loads(tool(*LIST_OSDS))}
+
+
 def _format(device: str, fsid: str, db: db_volumes.Layout) -> None:
     arguments = ["--data", device]
     if db.devices:
         for path in _new_db_devices(fsid, db, [device]):
             db_volumes.add_device(fsid, path)
-        db_volumes.reclaim(fsid, {osd["uuid"] for osd in json.loads(tool(*LIST_OSDS))})
+        db_volumes.reclaim(fsid, _known_uuids())
         arguments += ["--block.db", db_volumes.allocate(fsid, db)]
     tool("ceph-volume", "lvm", "create", "--bluestore", *arguments, timeout_s=FORMAT_TIMEOUT_S)
 
@@ -314,7 +328,7 @@ def _set_up_existing(fsid: str) -> None:
         stop_osd(osd)
         tool("systemctl", "disable", osd.unit)
     for volume in ours:
-        if not _is_set_up(volume.osd) and not _has_lost_db(volume):
+        if not _is_set_up(volume.osd) and not has_lost_db(volume):
             _activate(volume)
 
 
@@ -350,6 +364,11 @@ def stop_osd(osd: Osd) -> None:
         tool("dmsetup", "remove", "--retry", mapping.name, check=False)
 
 
+def check_db(osd: Osd, fsid: str, device: str, db: db_volumes.Layout) -> None:
+    """Raises Refused unless an OSD on ``device`` can get a DB once ``osd`` is purged."""
+    db_volumes.check_room(fsid, db, _known_uuids() - {osd.uuid}, _new_db_devices(fsid, db, [device]))
+
+
 def replace_osd(osd: Osd, fsid: str, device: str, db: db_volumes.Layout = NO_DB) -> None:
     """The old OSD is forgotten last, which tells a repeated run that the replacement is complete."""
     state = device_state(device, fsid)
@@ -375,7 +394,8 @@ def main(argv: list[str]) -> int:
         command.add_argument("fsid")
         command.add_argument("--file-size", type=int, default=0, help="the paths are files of so many bytes")
         command.add_argument("paths", nargs="+")
-    for name, more in (("stop-osd", ()), ("replace-osd", ("fsid", "device"))):
+    for name, more in (("check-db", ("fsid", "device")), ("stop-osd", ()),
+                       ("replace-osd", ("fsid", "device"))):
         command = commands.add_parser(name, help="a part of fournines ceph replace-disk")
         for argument in ("number", "uuid", *more):
             command.add_argument(argument)
@@ -390,6 +410,8 @@ def main(argv: list[str]) -> int:
             create_monitor(given.fsid, given.name, given.new)
         elif given.command == "osds":
             print(json.dumps(local_osds(given.expected)))
+        elif given.command == "check-db":
+            check_db(Osd(given.number, given.uuid), given.fsid, given.device, db)
         elif given.command == "stop-osd":
             stop_osd(Osd(given.number, given.uuid))
         elif given.command == "replace-osd":
