@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
 TIMEOUT_S = 120.0   # for operations that take a second on an idle host
 _HOLDER: pytest.StashKey[Holder] = pytest.StashKey()
-_FAILED: pytest.StashKey[bool] = pytest.StashKey()
+_NEEDS_VERIFY: pytest.StashKey[bool] = pytest.StashKey()
 
 
 @pytest.fixture(scope="session")
@@ -63,11 +63,18 @@ def pytest_runtest_setup(item: pytest.Item) -> None:
         item.config.stash[_HOLDER].take_down()
 
 
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_teardown(item: pytest.Item, nextitem: pytest.Item | None) -> None:
+    """A module of long tests ends with verify, which takes a cloud most of a minute."""
+    if item.get_closest_marker("long") and (nextitem is None or nextitem.path != item.path):
+        item.stash[_NEEDS_VERIFY] = True
+
+
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestReport, pytest.TestReport]:
     report = yield
     if report.failed:
-        item.stash[_FAILED] = True
+        item.stash[_NEEDS_VERIFY] = True
     return report
 
 
@@ -90,7 +97,7 @@ def plane(request: pytest.FixtureRequest, holder: Holder, release: str) -> Contr
 
 @pytest.fixture(autouse=True)
 def _lab_in_order(request: pytest.FixtureRequest) -> Iterator[None]:
-    """Undo a test's edits of the cluster file and its faults. A long or failed test also ends with verify."""
+    """Undo a test's edits of the cluster file and its faults. A failed test also ends with verify."""
     from lab.holder import put_back
     from lab.labs import LABS
 
@@ -108,8 +115,7 @@ def _lab_in_order(request: pytest.FixtureRequest) -> Iterator[None]:
     text = shared.file.read_text()
     yield
     try:
-        put_back(shared, text, LABS[lab_of(test)].healthy_within_s,
-                 verify=_FAILED in test.stash or test.get_closest_marker("long") is not None)
+        put_back(shared, text, LABS[lab_of(test)].healthy_within_s, verify=_NEEDS_VERIFY in test.stash)
     except Exception:
         held.is_spent, held.broken_by = True, test.nodeid
         raise
