@@ -10,6 +10,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
+from fournines.drills.checkers.jobs import LATER_SUCCEED
 from lab.cloud import openstack
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane, Done
@@ -17,6 +18,8 @@ from lab.controlplane import ControlPlane, Done
 NAME, PASSWORD = "worker", "made-up-password"
 CONTROLLERS = ("ctl1", "ctl2", "ctl3")
 PATIENCE_S = 600.0
+OPTIONAL_JOBS = {"heat": "stack", "octavia": "load-balancer", "designate": "dns-record", "barbican": "secret",
+                 "swift": "object"}
 # The jobs are the load. These clients of a drill would only take CPU time from them.
 WITHOUT_INSTANCE = tuple(word for path in ("server", "floating-ip", "volume", "transfer", "rpc")
                          for word in ("--skip", path))
@@ -90,3 +93,12 @@ def job_verdicts(plane: ControlPlane, *drill: str, timeout_s: float = 3300.0) ->
     assert [verdict for verdict in about_jobs.values() if verdict["truth"] != "true"] == []
     assert [row for row in result["rows"] if row["acknowledged"] is not None and row["lost"] != 0] == []
     return verdicts
+
+
+def assert_optional_jobs_survive_a_loss(plane: ControlPlane) -> None:
+    verdicts = job_verdicts(plane, "power-off-vip-holder", "--watch", "1m",
+                            *(f"--job={job}" for job in OPTIONAL_JOBS.values()))
+
+    assert LATER_SUCCEED in verdicts
+    assert sql(plane, "SELECT id FROM octavia.load_balancer WHERE provisioning_status LIKE 'PENDING%'") == []
+    assert sql(plane, "SELECT id FROM heat.stack WHERE status = 'IN_PROGRESS' AND deleted_at IS NULL") == []

@@ -1,4 +1,4 @@
-"""A tenant reaches the limits of Swift and Horizon, and has Octavia's."""
+"""A tenant reaches the limits of Swift and Horizon, and has those of Octavia and Barbican."""
 
 from __future__ import annotations
 
@@ -12,9 +12,9 @@ from fournines.layers.api.specs.limits import Quotas
 from lab.conftest import on
 from lab.controlplane import ControlPlane
 from lab.optional_services.client import CONTROLLERS
-from lab.rest import SWIFT, User
+from lab.rest import BARBICAN, SWIFT, User
 
-pytestmark = pytest.mark.on_lab("optional-services")
+pytestmark = pytest.mark.on_lab("cloud-with-services")
 
 
 def test_swift_has_a_default_quota_that_only_an_administrator_changes(tenant: User) -> None:
@@ -48,3 +48,7 @@ def test_the_dashboard_refuses_an_upload_above_its_space(plane: ControlPlane, te
 def test_a_new_project_has_quotas_in_octavia(tenant: User) -> None:
     quotas = tenant.send("GET", octavia.PORT, f"/v2/lbaas/quotas/{tenant.project}").ok()["quota"]
     assert [quotas[kind] for kind in ("listener", "pool", "member")] == [Quotas().records] * 3
+
+
+def test_a_new_project_has_quotas_in_barbican(tenant: User) -> None:
+    assert tenant.send("GET", BARBICAN, "/v1/quotas").ok()["quotas"]["secrets"] == Quotas().records
