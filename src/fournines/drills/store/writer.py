@@ -93,8 +93,7 @@ class RunFolder:
         """The findings and probe values of a health check."""
         gone = {node: why.reason for node, why in health.snapshot.gone.items()}
         self.write(name, {"findings": [finding.as_data() for finding in health.findings],
-                          "values": {node: dict(values) for node, values in health.snapshot.values.items()},
-                          "gone": gone})
+                          "values": _with_text_keys(health.snapshot.values), "gone": gone})
 
     def write_console(self, node: str, text: str) -> None:
         """The end of a console log."""
@@ -139,6 +138,17 @@ def broken_by(run: Path) -> tuple[str, bool] | None:
         return str(spec["cluster"]["name"]), bool(spec["machines"])
     except (OSError, ValueError, KeyError, TypeError):
         return None
+
+
+def _with_text_keys(value: object) -> object:
+    """JSON refuses a key such as a tuple, and ``default`` is not asked about keys."""
+    if is_dataclass(value) and not isinstance(value, type):
+        value = asdict(value)
+    if isinstance(value, Mapping):
+        return {str(key): _with_text_keys(item) for key, item in value.items()}
+    if isinstance(value, list | tuple):
+        return [_with_text_keys(item) for item in value]
+    return value
 
 
 def _plain(value: object) -> object:
