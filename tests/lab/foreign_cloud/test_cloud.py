@@ -25,7 +25,7 @@ from lab.rest import CINDER, GLANCE, NEUTRON, NOVA, Cloud, User
 LISTS = {NOVA: ("/v2.1/servers", "/v2.1/os-keypairs"), GLANCE: ("/v2/images",),
          CINDER: ("/v3/volumes", "/v3/snapshots", "/v3/backups"),
          NEUTRON: ("/v2.0/networks", "/v2.0/routers", "/v2.0/ports", "/v2.0/floatingips")}
-UNTIL_DONE = "until [ -e done ]; do sleep 1; done; rm done"
+UNTIL_DONE = "until [ -e done ]; do sleep 1; done"
 NO_TENANT_PATHS = tuple(word for path in ("rpc", "server", "floating-ip", "volume", "transfer")
                         for word in ("--skip", path))
 pytestmark = pytest.mark.on_lab("cloud", area="foreign-cloud")
@@ -60,20 +60,19 @@ def test_its_gaps_agree_with_those_of_a_drill(plane: ControlPlane, member: Membe
     """Both watch the same power loss. Each has bounds for the same outage, so those must overlap."""
     before = project(plane)
     with member.observe("app", "--interval", "3s", "--during", UNTIL_DONE) as observing:
-        try:
-            read_until(observing, "running: ")
-            drill = plane.run("drill", "run", "power-off-vip-holder", plane.file, *NO_TENANT_PATHS, "--json",
-                              timeout_s=2400)
-        finally:
-            (member.folder / "done").touch()
+        read_until(observing, "running: ")
+        # The member stops before the node's return, which takes all of the host's CPU.
+        stop_member = f"sleep 35; touch {member.folder}/done; sleep 15"
+        drill = plane.run("drill", "run", "power-off-vip-holder", plane.file, *NO_TENANT_PATHS, "--json",
+                          "--during", stop_member, timeout_s=2400)
+        (member.folder / "done").touch()
         outside = finish(observing)
     seen, measured = rows_of(outside), rows_of(drill)
     for path in ("Glance list", "Cinder list", "Neutron list", "Nova list"):
-        # The member's run also spans the node's return. Each may miss a request's interval at both ends.
-        lower_s, upper_s = (max(measured[path][f"{gap}_{bound}_s"] for gap in ("gap", "return"))
-                            for bound in ("lower", "upper"))
+        lower_s, upper_s = measured[path]["gap_lower_s"], measured[path]["gap_upper_s"]
         print(path, "drill:", lower_s, upper_s, "member:",
               seen[path]["gap_lower_s"], seen[path]["gap_upper_s"])
+        # Each may miss a request's interval at both ends.
         slack_s = seen[path]["resolution_s"] + measured[path]["resolution_s"]
         assert seen[path]["gap_lower_s"] <= upper_s + slack_s, path
         assert lower_s <= seen[path]["gap_upper_s"] + slack_s, path
