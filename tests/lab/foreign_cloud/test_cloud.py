@@ -80,14 +80,23 @@ def test_its_gaps_agree_with_those_of_a_drill(plane: ControlPlane, member: Membe
     assert project(plane) == before
 
 
-def test_an_instance_and_the_jobs_leave_the_project_as_it_was(plane: ControlPlane, member: Member) -> None:
-    if NAME not in openstack(plane, "flavor", "list", "-fvalue", "-cName").split():
-        image = plane.run("lab", "guest-image").out.strip()
-        openstack(plane, "image", "create", "--public", "--disk-format", "raw", "--file", image, NAME)
-        openstack(plane, "flavor", "create", "--ram", "128", "--vcpus", "1", "--disk", "1", NAME)
+@pytest.fixture
+def offerings(plane: ControlPlane) -> Iterator[tuple[str, ...]]:
+    """The options that name a public image and a flavor."""
+    file = plane.run("lab", "guest-image").out.strip()
+    image = openstack(plane, "image", "create", "--public", "--file", file, "-fvalue", "-cid", NAME).strip()
+    admin, size = Cloud(plane).administrator(), {"name": image, "ram": 128, "vcpus": 1, "disk": 1}
+    flavor = admin.send("POST", NOVA, "/v2.1/flavors", {"flavor": size}).ok()["flavor"]["id"]
+    yield ("--image", image, "--flavor", flavor)
+    admin.send("DELETE", NOVA, f"/v2.1/flavors/{flavor}").ok()
+    admin.send("DELETE", GLANCE, f"/v2/images/{image}").ok()
+
+
+def test_an_instance_and_the_jobs_leave_the_project_as_it_was(plane, member: Member, offerings) -> None:
     before = project(plane)
-    done = finish(member.observe("app", "--watch", "30s", "--interval", "3s", "--jobs", "--image", NAME,
-                                 "--flavor", NAME, "--ssh-user", "guest"))
+    done = finish(member.observe("app", "--watch", "30s", "--interval", "5s", "--jobs", *offerings,
+                                 "--ssh-user", "guest"))
+    print(done.err)
     assert rows_of(done)["volume write"]["lost"] == 0
     result = json.loads(done.out)
     assert [row["kind"] for row in result["jobs"]] == ["volume", "backup", "image", "server", "network"]
