@@ -23,6 +23,7 @@ class Glance(httpx.AsyncBaseTransport):
         self.bytes: dict[str, bytes] = {}
         self.refuses: set[str] = set()
         self.made = 0
+        self.takes_s = 0.0
 
     async def handle_async_request(self, request: httpx.Request) -> httpx.Response:
         content = await request.aread()
@@ -32,6 +33,8 @@ class Glance(httpx.AsyncBaseTransport):
         assert request.headers["X-Auth-Token"] == "token"
         image = path.removeprefix("/v2/images").strip("/").removesuffix("/file")
         what = f"{request.method} {'file' if path.endswith('/file') else 'image' if image else 'images'}"
+        if request.extensions["timeout"]["read"] < self.takes_s:
+            raise httpx.ReadTimeout("slow")
         if what in self.refuses:
             return httpx.Response(503, request=request)
         return self._answer(what, image, content, request)
@@ -177,3 +180,13 @@ async def test_an_unreadable_image_is_not_missing(glance: Glance) -> None:
     glance.refuses = {"GET images"}
     await upload.finish()
     assert [event["state"] for event in events] == ["unread"]
+
+
+async def test_a_slow_cloud_is_read_back(glance: Glance) -> None:
+    events = []
+    uploads = workload(glance, events)
+    await uploads.start()
+    await uploads.attempt("one")
+    glance.takes_s = 20.0
+    await uploads.finish()
+    assert [event["state"] for event in events] == ["good"]

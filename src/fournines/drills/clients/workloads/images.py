@@ -20,6 +20,7 @@ from fournines.drills.clients.workloads.http import Token, client, unanswered
 from fournines.drills.clients.workloads.stored_data import (
     AT_ONCE,
     PREFIX,
+    READ_BACK_S,
     Retirement,
     content_of,
     final_state,
@@ -133,13 +134,14 @@ class ImageWorkload:
         if not ids:
             return ImageState.MISSING
         # An image whose upload never finished has no data, and answers with the status of a stored one.
-        return await final_state(self._request("GET", f"/{ids[0]}/file"), content_of(self.run, value), STORED)
+        download = self._request("GET", f"/{ids[0]}/file", wait_s=READ_BACK_S)
+        return await final_state(download, content_of(self.run, value), STORED)
 
     async def _listed(self, prefix: str, *, exactly: bool = False) -> AsyncIterator[tuple[str, str]]:
         """The ID and name of every image with that prefix. Raises httpx.HTTPError, KeyError or ValueError."""
         page = f"?{urlencode({'name': prefix})}" if exactly else "?limit=100&sort=created_at:desc"
         while page:
-            answer = await self._request("GET", page)
+            answer = await self._request("GET", page, wait_s=READ_BACK_S)
             answer.raise_for_status()
             data = answer.json()
             for item in data["images"]:
@@ -161,9 +163,10 @@ class ImageWorkload:
         return f"{self.tag}-upload-{value}" if self.tag else f"{PREFIX} {self.run} {value}"
 
     async def _request(self, method: str, what: str, *, json: object = None, content: bytes | None = None,
-                   headers: dict[str, str] | None = None) -> httpx.Response:
+                       headers: dict[str, str] | None = None, wait_s: float = 0.0) -> httpx.Response:
         return await self.web.request(method, f"{self.url}/v2/images{what}", json=json, content=content,
-                                       headers={"X-Auth-Token": self._token.value, **(headers or {})})
+                                      headers={"X-Auth-Token": self._token.value, **(headers or {})},
+                                      timeout=wait_s or self.web.timeout)
 
 
 def _refused(answer: httpx.Response, desired: int, sent_s: float) -> Reply:

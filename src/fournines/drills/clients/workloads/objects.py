@@ -18,6 +18,7 @@ from fournines.drills.clients.workloads.http import Token, client, unanswered
 from fournines.drills.clients.workloads.stored_data import (
     AT_ONCE,
     PREFIX,
+    READ_BACK_S,
     Retirement,
     content_of,
     final_state,
@@ -93,7 +94,8 @@ class ObjectWorkload:
         await self.web.aclose()
 
     async def _check(self, value: str) -> ImageState:
-        state = await final_state(self._request("GET", value), content_of(self.run, value), NOT_FOUND)
+        download = self._request("GET", value, wait_s=READ_BACK_S)
+        state = await final_state(download, content_of(self.run, value), NOT_FOUND)
         self.emit({"event": "object", "path": self.path, "value": value, "state": state.value})
         return state
 
@@ -108,7 +110,9 @@ class ObjectWorkload:
         await self._remove(value)
         return True
 
-    async def _request(self, method: str, value: str, content: bytes | None = None) -> httpx.Response:
+    async def _request(self, method: str, value: str, content: bytes | None = None,
+                       wait_s: float = 0.0) -> httpx.Response:
         expiry = {"X-Delete-After": str(EXPIRES_S)} if content else {}
         return await self.web.request(method, f"{self._container}/{quote(f'{self.run} {value}')}",
-                                      content=content, headers={"X-Auth-Token": self._token.value, **expiry})
+                                      content=content, headers={"X-Auth-Token": self._token.value, **expiry},
+                                      timeout=wait_s or self.web.timeout)

@@ -15,6 +15,7 @@ from fournines.drills.model.operation import NOT_AT_ONCE, OTHER_BYTES, ImageStat
 
 SIZE = 16 * 1024
 AT_ONCE = 4
+READ_BACK_S = 60.0   # for each request. A slow cloud has lost nothing, so it may take longer than a probe.
 PREFIX = "fournines-drill"
 DOWNLOADED = 200
 KEPT = 24   # uploads in a shared project: two minutes' worth, so that a failover lies between write and check
