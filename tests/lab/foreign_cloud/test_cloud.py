@@ -3,11 +3,15 @@
 from __future__ import annotations
 
 import json
+import signal
+import time
 from collections.abc import Iterator
 
 import pytest
 
+from fournines.drills.checkers.gaps import gaps
 from fournines.drills.checkers.jobs import NOTHING_LEFT
+from fournines.drills.clients import history
 from lab.cloud import openstack
 from lab.controlplane import ControlPlane
 from lab.foreign_cloud.member import (
@@ -25,6 +29,7 @@ from lab.rest import CINDER, GLANCE, NEUTRON, NOVA, Cloud, User
 LISTS = {NOVA: ("/v2.1/servers", "/v2.1/os-keypairs"), GLANCE: ("/v2/images",),
          CINDER: ("/v3/volumes", "/v3/snapshots", "/v3/backups"),
          NEUTRON: ("/v2.0/networks", "/v2.0/routers", "/v2.0/ports", "/v2.0/floatingips")}
+INTERVAL_S, SLOW_S, WATCH_S = 3, 3, 45
 UNTIL_DONE = "until [ -e done ]; do sleep 1; done"
 NO_TENANT_PATHS = tuple(word for path in ("rpc", "server", "floating-ip", "volume", "transfer")
                         for word in ("--skip", path))
@@ -56,27 +61,40 @@ def test_a_wrong_password_an_unknown_ca_and_a_full_quota_create_nothing(plane: C
     assert project(plane) == before
 
 
-def test_its_gaps_agree_with_those_of_a_drill(plane: ControlPlane, member: Member) -> None:
-    """Both watch the same power loss. Each has bounds for the same outage, so those must overlap."""
+def bounds_s(requests, off_s: float) -> tuple[float, float]:
+    """Of the gap that the power loss began. Without one, the outage fell between two requests."""
+    for gap in gaps(requests, SLOW_S):
+        if gap.until_s > off_s and gap.start_s < off_s + 2 * INTERVAL_S:
+            return gap.lower_s, gap.upper_s
+    return 0.0, INTERVAL_S + SLOW_S
+
+
+def test_its_gaps_agree_with_those_of_a_drill(plane: ControlPlane, member: Member, tmp_path) -> None:
+    """Both watch the same power loss. Each has bounds for the same outage, so those must overlap. Neither
+    watches the node's return, which would take this host ten minutes under their load."""
     before = project(plane)
-    with member.observe("app", "--interval", "3s", "--during", UNTIL_DONE) as observing:
-        read_until(observing, "running: ")
-        # The member stops before the node's return, which takes all of the host's CPU.
-        stop_member = f"sleep 35; touch {member.folder}/done; sleep 15"
-        drill = plane.run("drill", "run", "power-off-vip-holder", plane.file, *NO_TENANT_PATHS, "--json",
-                          "--during", stop_member, timeout_s=2400)
-        (member.folder / "done").touch()
+    with member.observe("app", "--interval", f"{INTERVAL_S}s", "--during", UNTIL_DONE) as observing:
+        read_until(observing, "measuring a baseline")   # the drill takes longer than that to its fault
+        with plane.start("drill", "run", "power-off-vip-holder", plane.file, *NO_TENANT_PATHS,
+                         "--runs", tmp_path, "--watch", "10m") as drill:
+            try:
+                read_until(drill, "power off: ")
+                off_s = time.monotonic()
+                time.sleep(WATCH_S)
+            finally:
+                (member.folder / "done").touch()
+                drill.send_signal(signal.SIGINT)
+            finish(drill)
         outside = finish(observing)
-    seen, measured = rows_of(outside), rows_of(drill)
+    observed = history.read(member.folder / outside.data["folder"] / "history.jsonl")
+    measured = history.read(next(tmp_path.glob("*/history.jsonl")))
     for path in ("Glance list", "Cinder list", "Neutron list", "Nova list"):
-        lower_s, upper_s = measured[path]["gap_lower_s"], measured[path]["gap_upper_s"]
-        print(path, "drill:", lower_s, upper_s, "member:",
-              seen[path]["gap_lower_s"], seen[path]["gap_upper_s"])
+        drill_s = bounds_s(measured.of(path), off_s)
+        member_s = bounds_s(observed.of(path), off_s)
+        print(path, "drill:", drill_s, "member:", member_s)
         # Each may miss a request's interval at both ends.
-        slack_s = seen[path]["resolution_s"] + measured[path]["resolution_s"]
-        assert seen[path]["gap_lower_s"] <= upper_s + slack_s, path
-        assert lower_s <= seen[path]["gap_upper_s"] + slack_s, path
-    assert seen["image upload"]["lost"] == 0
+        assert max(drill_s[0], member_s[0]) <= min(drill_s[1], member_s[1]) + 2 * INTERVAL_S, path
+    assert rows_of(outside)["image upload"]["lost"] == 0
     assert project(plane) == before
 
 
