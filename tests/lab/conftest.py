@@ -29,6 +29,7 @@ if TYPE_CHECKING:
     from lab.holder import Holder
 
 TIMEOUT_S = 120.0   # for operations that take a second on an idle host
+_BRIEF_S = 30.0     # a shorter test has not waited for a node to return
 _HOLDER: pytest.StashKey[Holder] = pytest.StashKey()
 _NEEDS_VERIFY: pytest.StashKey[bool] = pytest.StashKey()
 
@@ -73,7 +74,8 @@ def pytest_runtest_teardown(item: pytest.Item, nextitem: pytest.Item | None) -> 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestReport, pytest.TestReport]:
     report = yield
-    if report.failed:
+    is_slow = report.when == "call" and report.duration > _BRIEF_S and item.get_closest_marker("long")
+    if report.failed or is_slow:
         item.stash[_NEEDS_VERIFY] = True
     return report
 
@@ -97,7 +99,7 @@ def plane(request: pytest.FixtureRequest, holder: Holder, release: str) -> Contr
 
 @pytest.fixture(autouse=True)
 def _lab_in_order(request: pytest.FixtureRequest) -> Iterator[None]:
-    """Undo a test's edits of the cluster file and its faults. A failed test also ends with verify."""
+    """Undo a test's edits of the cluster file and its faults. A slow or failed test also ends with verify."""
     from lab.holder import put_back
     from lab.labs import LABS
 
