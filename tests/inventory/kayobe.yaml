@@ -75,6 +75,9 @@ layers:
     floating_range: 203.0.113.20-203.0.113.90
   api:                              # the OpenStack services
     services: [keystone, glance, placement, nova, neutron, cinder, barbican, horizon]
+    standard_flavors: true
+    quotas: {}                      # limits for each project's images and other records
+    scratch: {}                     # bounded room for staged and converted images
   compute: {}                       # nova-compute with libvirt
 config:
   keystone:

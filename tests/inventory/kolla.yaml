@@ -82,11 +82,14 @@ layers:
   ceph:                             # images, volumes and instance disks
     external:
       config: kolla/config/glance/ceph.conf
-      keyrings: ceph                # TODO: copy ceph.client.USER.keyring there for glance, cinder
+      users:
+        cinder-backup: cinder-backup
+      keyrings: ceph                # TODO: copy ceph.client.USER.keyring there for glance, cinder, cinder-backup
   ovn:                              # tenant networks, routers and floating IPs
+    external_instances: true
     floating_range: 203.0.113.100-203.0.113.200  # TODO: an example; write the allocation pool of the external network
     provider_networks:
-      physnet2:
+      physnet2:                     # for floating IPs on it, add its subnet under external_networks
         roles: [compute, gateway]
         vlans: "100-199,300-310"
         interface: bond2
@@ -94,6 +97,9 @@ layers:
     services: [keystone, glance, placement, nova, neutron, cinder, octavia, horizon]
     region: north
     workers: 4
+    standard_flavors: true
+    quotas: {}                      # limits for each project's images and other records
+    scratch: {}                     # bounded room for staged and converted images
     volume_backups: {}              # in Ceph's pool backups
   compute:                          # nova-compute with libvirt
     disks: local
@@ -111,7 +117,6 @@ policies:
 
 # Not translated, services and features:
 #   kolla/globals.yml:23: Octavia's amphora provider: Fournines deploys Octavia with the OVN provider
-#   kolla/globals.yml:15: enable_neutron_provider_networks for the first physical network: only gateways connect to network external; for instances directly on a physical network, add it under provider_networks of layer ovn
 
 # Not translated, hosts:
 #   kolla/multinode:15: host mon01 is in none of the groups control, compute, network

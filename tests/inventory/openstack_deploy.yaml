@@ -10,6 +10,8 @@ networks:
     interface: br-mgmt
   public:                           # users reach the APIs here
     cidr: 198.51.100.0/25
+  storage:                          # Ceph and its clients
+    cidr: 10.30.8.0/22
   tunnel:                           # tenant traffic between nodes
     cidr: 10.30.4.0/22
     interface: br-vxlan
@@ -29,26 +31,31 @@ nodes:                              # add rack: and power: as failure domains
     roles: [controller, storage, gateway]
     management: 10.30.0.11
     public: 198.51.100.11           # TODO: a guess; write the node's address in network public
+    storage: 10.30.8.11             # TODO: a guess; write the node's address in network storage
     tunnel: 10.30.4.11              # TODO: a guess; write the node's address in network tunnel
   - name: infra2
     roles: [controller, storage, gateway]
     management: 10.30.0.12
     public: 198.51.100.12           # TODO: a guess; write the node's address in network public
+    storage: 10.30.8.12             # TODO: a guess; write the node's address in network storage
     tunnel: 10.30.4.12              # TODO: a guess; write the node's address in network tunnel
   - name: infra3
     roles: [controller, storage, gateway]
     management: 10.30.0.13
     public: 198.51.100.13           # TODO: a guess; write the node's address in network public
+    storage: 10.30.8.13             # TODO: a guess; write the node's address in network storage
     tunnel: 10.30.4.13              # TODO: a guess; write the node's address in network tunnel
     reach:
       host: 192.168.9.13
   - name: compute1
     roles: [compute]
     management: 10.30.1.21
+    storage: 10.30.9.21             # TODO: a guess; write the node's address in network storage
     tunnel: 10.30.5.21              # TODO: a guess; write the node's address in network tunnel
   - name: compute2
     roles: [compute]
     management: 10.30.1.22
+    storage: 10.30.9.22             # TODO: a guess; write the node's address in network storage
     tunnel: 10.30.5.22              # TODO: a guess; write the node's address in network tunnel
 layers:
   host:                             # host names, time and kernel settings
@@ -61,16 +68,20 @@ layers:
   etcd: {}                          # the locks of cinder
   ceph:                             # images, volumes and instance disks
     devices: ["/dev/disk/by-path/pci-0000:3b:00.0-nvme-1"]
+    public_network: storage
   ovn:                              # tenant networks, routers and floating IPs
     tunnel_network: tunnel
     floating_range: 203.0.113.100-203.0.113.200  # TODO: an example; write the allocation pool of the external network
     provider_networks:
-      physnet2:
+      physnet2:                     # for floating IPs on it, add its subnet under external_networks
         roles: [compute, gateway]
         vlans: "100-199"
         interface: bond2
   api:                              # the OpenStack services
     services: [keystone, glance, placement, nova, neutron, cinder, barbican, heat, horizon]
+    standard_flavors: true
+    quotas: {}                      # limits for each project's images and other records
+    scratch: {}                     # bounded room for staged and converted images
   compute: {}                       # nova-compute with libvirt
 config:
   nova:
@@ -79,9 +90,6 @@ config:
     filter_scheduler:
       enabled_filters: [ComputeFilter, ImagePropertiesFilter]  # from openstack_deploy/user_variables.yml:12
 
-# Not translated, services and features:
-#   openstack_deploy/openstack_user_config.yml:5: network storage
-
 # Not translated, hosts:
 #   openstack_deploy/conf.d/more/heat.yaml:1: orchestration_hosts on extra1: Fournines runs it on the controllers
 #   openstack_deploy/conf.d/more/heat.yaml:4: key_manager_hosts on extra1: Fournines runs it on the controllers
@@ -89,9 +97,9 @@ config:
 
 # Not translated, options, policies and certificates:
 #   openstack_deploy/user_variables.yml:10: reserved_host_cpus is a template or not a plain value
+#   openstack_deploy/group_vars/nova_compute.yml:2: [libvirt] cpu_mode of nova stops nova-compute if it is custom and cpu_models is not set: write cpu_models beside it, such as [Skylake-Server]
 
 # Not translated, other variables:
-#   openstack_deploy/group_vars/nova_compute.yml:2: nova_cpu_mode
 #   openstack_deploy/openstack_user_config.yml:16: range
 #   openstack_deploy/openstack_user_config.yml:16: net_name
 #   openstack_deploy/openstack_user_config.yml:17: net_name

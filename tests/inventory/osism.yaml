@@ -82,6 +82,9 @@ layers:
   api:                              # the OpenStack services
     services: [keystone, glance, placement, nova, neutron, cinder, octavia, horizon, gnocchi, aodh, ceilometer, masakari]
     notifications: true
+    standard_flavors: true
+    quotas: {}                      # limits for each project's images and other records
+    scratch: {}                     # bounded room for staged and converted images
     volume_backups: {}              # in Ceph's pool backups
   compute: {}                       # nova-compute with libvirt
 
