@@ -71,8 +71,6 @@ layers:
     quotas: {}                  # for Glance, Swift, Barbican and others that have none
     scratch: {}                 # bounded space for images; in a lab, {size_gib: 1, in_memory: true}
     standard_flavors: true
-    quotas: {}                  # also for images, objects and secrets
-    scratch: {}                 # image conversions cannot fill the database's disk
     s3: true                    # on Swift's port
     notifications: true         # Ceilometer reads them
   compute: {consoles: [novnc, spice]}
