@@ -117,6 +117,8 @@ class ApiSettings:
     region: str = "RegionOne"
     volume_backends: ClassVar[Mapping[str, object]] = {}
     ldap_domains: ClassVar[Mapping[str, object]] = {}
+    volume_backups: ClassVar[None] = None
+    availability_zones: ClassVar[str] = ""
 
 
 @pytest.fixture(scope="session")

@@ -62,7 +62,7 @@ def options(blueprint, node, path):
 ])
 def test_an_incomplete_or_harmful_file_is_refused(tmp_path, old, new, message):
     with pytest.raises(ClusterFileError) as refusal:
-        compiled(tmp_path, (old, new))
+        compiled(tmp_path, (old, new), ("    standard_flavors: true\n", ""))
     assert any(message in f"{each.summary} {each.remedy}" for each in refusal.value.findings)
 
 

@@ -102,10 +102,14 @@ def test_without_scratch_verify_warns_about_conversions_beside_the_database(tmp_
 
 
 def test_only_a_key_on_the_controllers_reaches_the_backups(limited):
-    (keyring,) = (requests[0].stdin for step in limited.steps if (requests := step.do.get("ctl1"))
-                  and "[client.cinder]" in getattr(requests[0], "stdin", ""))
-    assert [part.partition("]")[0] for part in keyring.split("[") if "=backups" in part] == [
-        "client.cinder-backup"]
+    def writers(step):
+        return {part.partition("]")[0] for part in step.do["ctl1"][0].stdin.split("[") if "=backups" in part}
+
+    first, last = (step for step in limited.steps if (requests := step.do.get("ctl1"))
+                   and "[client.cinder]" in getattr(requests[0], "stdin", ""))
+    assert writers(first) == {"client.cinder", "client.cinder-backup"}
+    assert writers(last) == {"client.cinder-backup"}
+    assert "api: restart cinder-backup.service" in last.needs
     assert options(limited, "ctl1", CINDER)["DEFAULT", "backup_ceph_user"] == "cinder-backup"
     assert [file.path for file in limited.files["cmp1"] if b"cinder-backup" in file.content] == []
 

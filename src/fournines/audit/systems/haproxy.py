@@ -54,6 +54,7 @@ class Server:
     port: int | None
     options: Mapping[str, str]
     at: Place
+    is_abstract_socket: bool = False
 
     @property
     def checked(self) -> bool:
@@ -348,4 +349,5 @@ def _servers(settings: Iterable[Setting]) -> Iterator[Server]:
             own = server_options(setting.words[3:])
             merged = {name: value for name, value in defaults.items() if f"no-{name}" not in own}
             address, port = _endpoint(setting.words[2])
-            yield Server(setting.words[1], address, port, {**merged, **own}, setting.at)
+            yield Server(setting.words[1], address, port, {**merged, **own}, setting.at,
+                         setting.words[2].startswith("abns@"))

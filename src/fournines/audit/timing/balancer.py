@@ -112,7 +112,9 @@ def _settings(proxy: Proxy) -> tuple[object, ...]:
 def _by_service(cloud: Cloud) -> Mapping[str, Sequence[Proxy]]:
     found: dict[str, list[Proxy]] = {}
     for balancer, proxy in balanced(cloud):
-        if not balancer.is_unused(proxy):   # such a backend may only run checks that others track
+        # An unused backend may only run checks that others track, and a relay leads back into HAProxy.
+        is_relay = bool(proxy.servers) and all(server.is_abstract_socket for server in proxy.servers)
+        if not balancer.is_unused(proxy) and not is_relay:
             found.setdefault(balancer.service(proxy), []).append(proxy)
     return found
 

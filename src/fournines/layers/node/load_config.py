@@ -83,7 +83,7 @@ def refused_by_nova(path: str, keys: list[Key]) -> Iterator[tuple[Key, str]]:
 
 
 def main() -> None:
-    """A value with which the service runs already is not judged again."""
+    """A value with which the service runs already is not checked again."""
     given = json.loads(os.environ["LOAD_CONFIG"])
     service, descriptor = given["service"], os.memfd_create("config")
     os.write(descriptor, given["content"].encode())
