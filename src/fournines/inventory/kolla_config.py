@@ -70,7 +70,7 @@ def _read_domain(deployment: Deployment, path: Path, scopes: Mapping[str, Variab
     """Keystone's file for one domain, keystone.NAME.conf."""
     named = re.fullmatch(r"keystone\.(.+)\.conf", path.name)
     parsed = _parsed(deployment, path) if named else {}
-    if not named or parsed.pop(("identity", "driver"), [("", "")])[0][0] != "ldap":
+    if not named or parsed.pop(("identity", "driver"), [("", "")])[0][0] != "ldap" or not parsed:
         deployment.inputs.skip_file(Topic.FEATURES, path, "this file is no LDAP domain",
                                     "ldap_domains of layer api has the domains and their CAs")
         return
