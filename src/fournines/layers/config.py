@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cache
 from typing import TypeAlias
 
 from fournines.artifacts import ini
-from fournines.artifacts.document import notice
 from fournines.blueprint.contribution import Contribution, SecretKind, SecretNeed
 from fournines.blueprint.files import NodeDirectory, NodeFile
 from fournines.cluster.config.rules import placed
@@ -18,6 +16,7 @@ from fournines.cluster.document import Problem
 from fournines.cluster.notation import shown
 from fournines.cluster.topology import Cluster, Node
 from fournines.layers.layer import Site
+from fournines.layers.oslo import policy_text
 
 Options: TypeAlias = dict[tuple[str, str], tuple[str, ...]]
 """The value of each line, by section and name."""
@@ -128,13 +127,6 @@ def _policy_dir(service: str) -> str:
 def _policy_file(service: str, rules: Mapping[str, str]) -> NodeFile:
     """oslo.policy reads it again when it changes, so it belongs to no unit."""
     return NodeFile(f"{_policy_dir(service)}/policy.yaml", policy_text(rules))
-
-
-def policy_text(rules: Mapping[str, str]) -> bytes:
-    """The content of a policy file."""
-    lines = (f"{json.dumps(name, ensure_ascii=False)}: {json.dumps(rule, ensure_ascii=False)}\n"
-             for name, rule in rules.items())
-    return (notice() + "".join(lines)).encode()
 
 
 def _with_options(cluster: Cluster, file: NodeFile, by_service: Mapping[str, Options]) -> NodeFile:

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Mapping, Sequence
 from ipaddress import IPv4Address
 from typing import TypeAlias
 from urllib.parse import quote
 
-from fournines.artifacts.document import Scalar
+from fournines.artifacts.document import Scalar, notice
 from fournines.blueprint.contribution import BrokerAccount
 from fournines.cluster.topology import Cluster
 from fournines.layers import backends, tls
@@ -147,6 +148,13 @@ def compute_agent_reader(cluster: Cluster) -> str:
     options = (*cluster.config, *(option for node in cluster.nodes for option in node.config))
     asks_apis = any(option.service == "ceilometer" and option.name in _AGENT_LOOKUPS for option in options)
     return "" if asks_apis or cluster.platform.release.environment is None else COMPUTE_AGENT_USER
+
+
+def policy_text(rules: Mapping[str, str]) -> bytes:
+    """The content of a policy file."""
+    lines = (f"{json.dumps(name, ensure_ascii=False)}: {json.dumps(rule, ensure_ascii=False)}\n"
+             for name, rule in rules.items())
+    return (notice() + "".join(lines)).encode()
 
 
 def key_manager(site: Site) -> dict[str, Section]:

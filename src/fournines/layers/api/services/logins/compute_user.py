@@ -11,7 +11,6 @@ from fournines.cluster.topology import Cluster
 from fournines.layers import oslo
 from fournines.layers.api import settings
 from fournines.layers.api.services.service import AgentUser
-from fournines.layers.config import policy_text
 
 _ROLE = "compute-host"
 USER = AgentUser(oslo.COMPUTE_USER, ("service", _ROLE))
@@ -39,5 +38,5 @@ def files(cluster: Cluster) -> tuple[NodeFile, ...]:
     services = settings.spec_of(cluster).services
     if "nova" not in services or oslo.compute_user(cluster) != USER.name:
         return ()
-    return tuple(NodeFile(f"/etc/{service}/policy.d/fournines.yaml", policy_text(rules))
+    return tuple(NodeFile(f"/etc/{service}/policy.d/fournines.yaml", oslo.policy_text(rules))
                  for service, rules in (("neutron", _NEUTRON), ("cinder", _CINDER)) if service in services)
