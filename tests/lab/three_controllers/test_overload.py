@@ -5,6 +5,8 @@ from __future__ import annotations
 import json
 import time
 from contextlib import closing
+from pathlib import Path
+from statistics import median
 
 import pytest
 
@@ -19,24 +21,35 @@ from selection import RELEASES
 
 pytestmark = [pytest.mark.on_lab("controllers", area="overload"), pytest.mark.only_on(RELEASES[0])]
 
-PERCENT, THROTTLED_S, SERVED_WITHIN_S = 30, 60, 10
+THROTTLED_S, SERVED_WITHIN_S, SAMPLE_S = 60, 10, 10
+SHARE = 0.9   # of the CPU time that the drill's clients alone cost, which depends on the host
 LOGINS = 9   # one for each of Keystone's slots: their hashes use up the quota on a host of any speed
+
+
+def used_cpu_s(plane: ControlPlane) -> float:
+    """The average of the controllers."""
+    root = Path("/sys/fs/cgroup")
+    unified = root / "unified" if (root / "unified").exists() else root
+    stat = (unified / "fournines" / plane.lab.name / "cpu.stat").read_text()
+    return int(dict(line.split() for line in stat.splitlines())["usage_usec"]) / 1e6 / len(NODES)
 
 
 def overload(plane: ControlPlane) -> float:
     """Throttle all controllers. Returns when that ended."""
-    machines = plane.lab.machines
+    machines, before_s = plane.lab.machines, used_cpu_s(plane)
+    time.sleep(SAMPLE_S)
+    percent = round(100 * SHARE * (used_cpu_s(plane) - before_s) / SAMPLE_S)
     with loops(LOGINS, User(plane, VIP).log_in) as durations:
         try:
             for machine in machines:
-                machine.throttle(PERCENT)
+                machine.throttle(percent)
             time.sleep(THROTTLED_S)
             assert all(machine.throttled for machine in machines)
         finally:
             for machine in machines:
                 machine.throttle(0)
         ended_s = time.monotonic()
-    print(f"{len(durations)} logins took up to {max(durations):.1f} s")
+    print(f"at {percent} % of a core, logins took {median(durations):.1f} s, at most {max(durations):.1f} s")
     return ended_s
 
 

@@ -36,8 +36,8 @@ def parse_memcached(reply: JsonValue) -> Memcached:
 
 
 def probes(site: Site) -> tuple[Probe, ...]:
-    """Each node queries its own memcached."""
-    stats = {node.name: Run((STATS_SCRIPT, local_address(site.cluster, node), str(PORT)), timeout_s=3.0)
+    """Each node queries its own memcached. The script notices a silent one long before the timeout."""
+    stats = {node.name: Run((STATS_SCRIPT, local_address(site.cluster, node), str(PORT)), timeout_s=10)
              for node in site.cluster.controllers}
     return (Probe(MEMCACHED, stats, parse_memcached),
             *((active(WATCHDOG, WATCHDOG_UNIT, guarded(site)),) if guarded(site) else ()))
