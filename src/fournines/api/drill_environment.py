@@ -98,6 +98,7 @@ async def environment_of(opened: Opened, via: Via, ssh_config: Path | None,
     from fournines.drills.observe.leftovers import configuration_of
     from fournines.drills.observe.liveness import working
     from fournines.drills.observe.quorum_groups import majorities_of
+    from fournines.drills.observe.host_cpu import has_room_for_full_rates
     from fournines.drills.observe.roles import finding
     from fournines.drills.run.jobs import job_settings, jobs_of
     from fournines.drills.run.tenant import chosen_paths, preparing, rpc_settings
@@ -108,7 +109,10 @@ async def environment_of(opened: Opened, via: Via, ssh_config: Path | None,
     blueprint = opened.blueprint(store)
     lab = Lab(opened.cluster) if is_lab(opened, via) else None
     secrets, prefix = opened.secrets(store), lab.inside() if lab else ()
-    cloud_lab = is_cloud_lab(opened, via)
+    low_rates = is_cloud_lab(opened, via)
+    if lab is not None and not low_rates and not await has_room_for_full_rates():
+        on_notice("the lab host has little idle CPU, so the clients send fewer requests")
+        low_rates = True
     options = tenant or TenantOptions()
     paths = chosen_paths(options, opened.cluster, in_lab=lab is not None, progress=on_notice)
     chosen_jobs = job_settings(jobs, jobs_of(opened.cluster), options.flavor) if jobs else None
@@ -122,8 +126,8 @@ async def environment_of(opened: Opened, via: Via, ssh_config: Path | None,
     resources = resources_of(opened.cluster, opened.timers)
     try:
         yield Environment(
-            opened.cluster, transports, nodes, health_of(blueprint, nodes, paced=cloud_lab),
-            clients_of(opened.cluster, opened.timers, secrets, arp=lab is not None, low_rates=cloud_lab,
+            opened.cluster, transports, nodes, health_of(blueprint, nodes, paced=low_rates),
+            clients_of(opened.cluster, opened.timers, secrets, arp=lab is not None, low_rates=low_rates,
                        planned_work=planned_work and lab is not None),
             machines={machine.name: machine for machine in lab.machines} if lab else {},
             can=can, bmcs=bmcs, members=blueprint.members,

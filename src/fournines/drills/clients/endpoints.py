@@ -71,8 +71,8 @@ def clients_of(cluster: Cluster, timers: Timers,
                low_rates: bool = False, planned_work: bool = False) -> Callable[[str], ClientSettings]:
     """A function from a run's name to its settings, with a path for everything that the cluster serves.
 
-    ``arp``: the clients are on the VIP's network. ``low_rates``: send fewer requests, for a lab with a whole
-    cloud. ``planned_work``: send somewhat fewer, for a lab that runs an operation meanwhile.
+    ``arp``: the clients are on the VIP's network. ``low_rates``: send fewer requests, for a lab with little
+    idle CPU. ``planned_work``: send somewhat fewer, for a lab that runs an operation meanwhile.
     """
     host, ca = str(cluster.service_vip.address), "".join(tls.trusted(cluster, secrets).values())
     encrypted = backends.uses_tls(cluster)

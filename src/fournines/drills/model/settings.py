@@ -44,7 +44,7 @@ CLOUD_LAB_PERIOD_S: Mapping[str, float] = {
     SQL_STANDING: 0.5, SQL_NEW: 1.0, AMQP: 0.5, KEYSTONE: 2.0, TCP: 0.25, SQL_REGISTER: 2.0, SQL_BANK: 2.0,
     CACHE: 1.0, IMAGES: 5.0, ARP: 0.5, OBJECTS: 3.0}
 CLOUD_LAB_LISTING_PERIOD_S = 3.0
-"""Lower rates for a lab with a whole cloud, which needs most of a small host's CPU itself."""
+"""Lower rates for a lab that needs most of its host's CPU itself, as a whole cloud does."""
 PROBES_PER_TARGET = 4
 """At least this many fit in the recovery target, so that a gap of half the target is known to meet it."""
 NETWORK_SLOW_S = 1.0   # ping and an open connection cost no CPU, so they get no more time in such a lab

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import asyncio
+import os
 import time
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
@@ -22,6 +23,7 @@ STAT = Path("/proc/stat")
 READ_EVERY_S = 1.0
 LEAST_IDLE = 0.05   # below this share, requests queue for CPU
 SATURATED_SHARE = 0.5   # of a period, to call the whole period saturated
+CORES_FOR_FULL_RATES = 1.25   # the clients and their requests need about one
 OVERLOADED = "the lab host had no idle CPU"
 REMEDY = "repeat the drill on a host with more cores or less other load"
 
@@ -66,6 +68,15 @@ def reading_of(stat: str, at_s: float) -> Reading:
 
 def _now() -> Reading:
     return reading_of(STAT.read_text(encoding="ascii"), time.monotonic())
+
+
+async def has_room_for_full_rates() -> bool:
+    """Whether enough cores are idle before the clients start."""
+    first = _now()
+    await asyncio.sleep(READ_EVERY_S)
+    last = _now()
+    idle_share = (last.idle_ticks - first.idle_ticks) / max(1, last.all_ticks - first.all_ticks)
+    return idle_share * (os.cpu_count() or 1) >= CORES_FOR_FULL_RATES
 
 
 @contextmanager
