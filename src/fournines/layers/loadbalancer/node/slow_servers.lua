@@ -29,8 +29,21 @@ local function is_reachable(node)
     return false
 end
 
-local function read_check(member, node, now)
-    local stats = member.server:get_stats()
+-- HAProxy's own rtime is an average of 1,024 requests. This is the time that the server last took to finish as
+-- many requests as it had in progress.
+local function read_requests(member, stats, now)
+    if stats.slim and stats.scur >= stats.slim then
+        member.full_at = now
+    end
+    local elapsed = member.awaited and now - member.awaited_since or 0
+    if member.awaited and stats.stot - stats.scur < member.awaited then
+        member.turnaround = math.max(member.turnaround, elapsed)
+    else
+        member.turnaround, member.awaited, member.awaited_since = elapsed, stats.scur > 0 and stats.stot, now
+    end
+end
+
+local function read_check(member, stats, node, now)
     -- "* " precedes the last result while the next check runs. A server in maintenance has none.
     local result = (stats.check_status or ""):match("L%w+")
     member.result, member.duration = result, stats.check_duration or 0
@@ -48,9 +61,12 @@ end
 
 local function has_faster_peer(backend, member, now)
     local silence_after_next_check = now - member.late_since + backend.fastinter + member.duration
+    -- The check of a full server competes with requests, so it is compared with a peer's requests too.
+    local is_queued = member.full_at and member.full_at >= member.late_since
     for _, peer in pairs(backend.members) do
         local can_take_over = peer.is_up and peer.has_passed and (peer.has_weight or not member.has_weight)
-        if can_take_over and MUCH_FASTER * math.max(peer.slowest, peer.slowest_before) < silence_after_next_check then
+        local slowest = math.max(peer.slowest, peer.slowest_before, is_queued and peer.turnaround or 0)
+        if can_take_over and MUCH_FASTER * slowest < silence_after_next_check then
             return true
         end
     end
@@ -92,7 +108,9 @@ local function watch(backend)
             end
         end
         for node, member in pairs(backend.members) do
-            read_check(member, node, now)
+            local stats = member.server:get_stats()
+            read_requests(member, stats, now)
+            read_check(member, stats, node, now)
         end
         keep_busy_servers(backend, now)
     end
