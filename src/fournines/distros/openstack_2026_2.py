@@ -17,6 +17,10 @@ _ENVIRONMENT = replace(
             "heat-dashboard": "==16.*", "horizon": "==27.0.*", "keystone": "==30.*", "masakari": "==22.*",
             "neutron": "==29.*", "nova": "==34.*", "octavia": "==19.*", "openstack-heat": "==27.*",
             "openstack-placement": "==16.*", "ovn-octavia-provider": "==11.*", "swift": "==2.38.*"})
+# Nova's daemons now stop as soon as their tasks have ended, and wait for them 20 s less than the first
+# timeout. systemd kills them after 90 s.
+_NOVA_STOP = {("DEFAULT", "manager_shutdown_timeout"): "70", ("DEFAULT", "graceful_shutdown_timeout"): "80"}
+_NOVA_FILES = ("/etc/nova/nova.conf", "/etc/nova/nova-compute.conf")
 
 
 @cache
@@ -29,7 +33,8 @@ def _release(pins: tuple[Wheel, ...]) -> Release:
         # Glance no longer has a server of its own.
         wsgi={**before.wsgi,
               "glance-api": openstack_2026_1.wsgi_options(environment, "glance-api", "glance.wsgi.api")},
-        settings={**before.settings, "/etc/barbican/barbican.conf": {}},
+        settings={**before.settings, "/etc/barbican/barbican.conf": {},
+                  **{path: {**before.settings[path], **_NOVA_STOP} for path in _NOVA_FILES}},
         # Neutron now asks uWSGI for the number of workers, and scopes are always enforced.
         renamed={**before.renamed, ("DEFAULT", "api_workers"): "", ("oslo_policy", "enforce_scope"): ""},
         # Neutron's maintenance worker converts each router's gateways in OVN to an HA chassis group.
