@@ -23,7 +23,8 @@ def test_swift_has_a_default_quota_that_only_an_administrator_changes(tenant: Us
     try:
         tenant.send("PUT", SWIFT, f"{account}/files/one", b"small").ok()
         too_large = {"Content-Length": str((Quotas().object_gib << 30) + 1), "Expect": "100-continue"}
-        refusal = tenant.send("PUT", SWIFT, f"{account}/files/one", bytes(1 << 16), too_large)
+        # Swift would not read a body, and closing a connection with unread data resets it.
+        refusal = tenant.send("PUT", SWIFT, f"{account}/files/one", b"", too_large)
         assert (refusal.status, refusal.body) == (413, b"Upload exceeds quota.")
 
         own_quota = {"X-Account-Quota-Bytes": "1"}
