@@ -49,7 +49,8 @@ def test_masakari_evacuates_a_compute(plane: ControlPlane, address: str) -> None
     try:
         openstack(plane, f"compute service set --down {host} nova-compute")
         now = f"{datetime.now(UTC):%Y-%m-%dT%H:%M:%S}"
-        openstack(plane, f"notification create COMPUTE_HOST {host} {now} {STOPPED}")
+        # The client then shows it. From 1.1 on, that includes progress details, which are not kept.
+        openstack(plane, f"--os-ha-api-version 1.0 notification create COMPUTE_HOST {host} {now} {STOPPED}")
         eventually(lambda: shown(plane, "notification list")[0]["status"] == "finished", "it did not finish")
     finally:
         machine.power_on()
