@@ -59,6 +59,10 @@ def test_events_go_only_where_something_reads_them(blueprint, tmp_path):
     assert publishers(without_aodh) == ["gnocchi://"]
 
 
+def test_a_purge_deletes_more_alarm_history_than_one_default_batch(blueprint):
+    assert int(options(blueprint, "ctl1", aodh.CONFIG)["database", "alarm_histories_delete_batch_size"]) > 100
+
+
 def test_the_agents_are_watched_but_have_no_listener(blueprint):
     assert "ceilometer" not in content(blueprint, "ctl1", "/etc/haproxy/haproxy.cfg")
     names = str(blueprint.invariants)

@@ -27,6 +27,8 @@ _ALARMS = "/v2/alarms?limit=1"
 # Aodh always installs OSProfiler's error handler, which crashes when SQLAlchemy's pre-ping finds a dead
 # connection. After a failover, each pooled connection would fail a request, so none is kept for long.
 _RECYCLE_S = 1
+# The default is meant to be all rows, but aodh-expirer then stops after the first hundred.
+_EXPIRED_PER_RUN = 20000
 
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
@@ -68,7 +70,8 @@ def _config(site: Site) -> ini.Document:
                     "default_log_levels": settings.quiet("futurist") + ",oslo_db.sqlalchemy.utils=ERROR"},
         "api": {"paste_config": PASTE, **settings.record_quotas(site.cluster, "project_alarm_quota")},
         "coordination": {"backend_url": settings.coordination_url(site, "aodh")},
-        "database": {**SERVICE.database_sections(site)["database"], "connection_recycle_time": _RECYCLE_S},
+        "database": {**SERVICE.database_sections(site)["database"], "connection_recycle_time": _RECYCLE_S,
+                     "alarm_histories_delete_batch_size": _EXPIRED_PER_RUN},
         "keystone_authtoken": SERVICE.authtoken(site),
         "oslo_middleware": {"enable_proxy_headers_parsing": True},
         "service_credentials": oslo.service_credentials(site, "aodh"),
