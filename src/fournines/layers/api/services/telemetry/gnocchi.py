@@ -9,8 +9,9 @@ from __future__ import annotations
 from dataclasses import replace
 
 from fournines.artifacts import ini
+from fournines.artifacts.document import notice
 from fournines.blueprint.contribution import RbdClient
-from fournines.blueprint.files import NodeFile
+from fournines.blueprint.files import NodeDirectory, NodeFile
 from fournines.blueprint.requests import Run
 from fournines.cluster.topology import Node
 from fournines.layers import backends, oslo
@@ -20,6 +21,7 @@ from fournines.layers.layer import Site
 
 UNIT, WORKER_UNIT = "gnocchi-api.service", "gnocchi-metricd.service"
 CONFIG, UWSGI = "/etc/gnocchi/gnocchi.conf", "/etc/gnocchi/fournines-uwsgi.ini"
+POLICY_DIRECTORY = "/etc/gnocchi/policy.d"
 PORT = 8041
 IDENTITY_SECRET = oslo.identity_secret("gnocchi")
 GNOCCHI_WSGI = uwsgi.Application("gnocchi", "gnocchi-api", "", PORT, threads=4)
@@ -30,6 +32,9 @@ _SACKS = 128
 # The schema comes last, because it is what marks the step as done.
 _UPGRADE = (f"gnocchi-upgrade --skip-index --skip-archive-policies-creation --sacks-number={_SACKS} && "
             "OS_INDEXER__URL=$OS_DATABASE__CONNECTION gnocchi-upgrade --skip-storage --skip-incoming")
+# By default any role in the creator's project may delete a metric. The computes' users are in Ceilometer's.
+_CREATOR = "user:%(creator)s or (project_id:%(created_by_project_id)s and role:member)"
+_RULES = f'"creator": "{_CREATOR}"\n"admin_or_creator": "role:admin or rule:creator"\n'
 
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
@@ -37,6 +42,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     return (
         NodeFile(CONFIG, ini.emit(_config(site)).encode(), 0o640, "root", "gnocchi", secret=True),
         NodeFile(UWSGI, uwsgi.emit(site, node, GNOCCHI_WSGI)),
+        NodeFile(f"{POLICY_DIRECTORY}/fournines.yaml", (notice() + _RULES).encode()),
         units.unit_file(site, UNIT, "gnocchi", "Gnocchi API", uwsgi.command(UWSGI, site.distribution.layout),
                         port=PORT),
         units.companion_file(site, WORKER_UNIT, "gnocchi", "Gnocchi metric processing",
@@ -67,4 +73,5 @@ SERVICE = ApiService(
     databases=(Database("gnocchi", (Run(("sh", "-c", _UPGRADE), user="gnocchi", timeout_s=900.0),),
                         "indexer/alembic/versions"),),
     endpoint=Endpoint("metric", "Gnocchi"), identity_secret=IDENTITY_SECRET, rbd=CEPH_USER,
+    directories=(NodeDirectory(POLICY_DIRECTORY),),
     client_certificate=True, synthetic_path=_POLICIES, listing=_POLICIES, has_upgrade_check=False)
