@@ -65,7 +65,8 @@ def _pipeline(site: Site, names: tuple[str, ...]) -> dict[str, Section]:
     return {
         "pipeline:main": {"pipeline": " ".join((*names, "proxy-server"))},
         # A read goes to a second replica if the first is slow to answer, so a hung node does not delay it.
-        "app:proxy-server": {"use": "egg:swift#proxy", "account_autocreate": True, "concurrent_gets": True},
+        "app:proxy-server": {"use": "egg:swift#proxy", "account_autocreate": True, "concurrent_gets": True,
+                             "allow_account_management": True},   # to free a deleted project's objects
         **{f"filter:{name}": special.get(name, {"use": f"egg:swift#{name}"}) for name in names},
     }
 
