@@ -96,8 +96,8 @@ def job_verdicts(plane: ControlPlane, *drill: str, timeout_s: float = 3300.0) ->
 
 
 def assert_optional_jobs_survive_a_loss(plane: ControlPlane) -> None:
-    # Each of the three changes of a DNS job waits about 150 s for the lost name server.
-    verdicts = job_verdicts(plane, "power-off-vip-holder", "--watch", "1m", "--settle", "15m",
+    # Each of the three changes of a DNS job waits about 75 s for the lost name server.
+    verdicts = job_verdicts(plane, "power-off-vip-holder", "--watch", "1m", "--settle", "10m",
                             *(f"--job={job}" for job in OPTIONAL_JOBS.values()))
 
     assert LATER_SUCCEED in verdicts

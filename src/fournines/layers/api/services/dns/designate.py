@@ -80,9 +80,10 @@ def _config(site: Site, node: Node) -> ini.Document:
         "service:central": {"workers": 1},
         "service:mdns": {"workers": 1, "listen": f"{node.management}:{bind.MDNS_PORT}"},
         "service:producer": {"workers": 1},
-        # A change is active once most servers have it. It waits for a silent one until the retries end.
+        # A change is active once most servers have it. It waits for a silent one until the retries end,
+        # and each NOTIFY for a fixed 10 s. So there are few retries, far enough apart for a slow server.
         "service:worker": {"workers": 1, "threshold_percentage": 51, "poll_timeout": 5,
-                           "poll_retry_interval": 3},
+                           "poll_max_retries": 3, "poll_retry_interval": 10},
         **{name: section for name, section in messaging.items() if name != "DEFAULT"},
     })
 
