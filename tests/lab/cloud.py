@@ -6,6 +6,8 @@ import json
 import subprocess
 import time
 
+import yaml
+
 from lab.controlplane import DEPLOY_TIMEOUT_S, ControlPlane, changed
 from lab.labs import with_services
 
@@ -23,8 +25,9 @@ def openstack(plane: ControlPlane, *words: str) -> str:
 def add_services(plane: ControlPlane, *names: str) -> None:
     """Apply the file with these optional services, which a kept lab may already have."""
     text = plane.file.read_text()
-    if ", ".join(names) not in text:
-        plane.file.write_text(changed(text, with_services(*names)))
+    deployed = yaml.safe_load(text)["layers"]["api"]["services"]
+    if missing := [name for name in names if name not in deployed]:
+        plane.file.write_text(changed(text, with_services(*missing)))
     applied = plane.run("apply", plane.file, "--yes", timeout_s=DEPLOY_TIMEOUT_S)
     assert applied.code == 0, applied.out + applied.err
 

@@ -34,7 +34,7 @@ class Recipe:
 
 def with_services(*names: str) -> dict[str, str]:
     """The changes that give the cloud example these optional services."""
-    changes = {"neutron, cinder]": f"neutron, cinder, {', '.join(names)}]"}
+    changes = {"neutron, cinder": f"neutron, cinder, {', '.join(names)}"}
     if "swift" in names:
         changes["  ovn:\n"] = "  swift: {plain_directory: true, part_power: 6}\n  ovn:\n"
     if "ceilometer" in names:

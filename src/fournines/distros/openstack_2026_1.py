@@ -52,8 +52,7 @@ _PARTS = {
     "cinder": Part(("cinder", "etcd3gw", *_API), "cinder",
                    commands=_stock("/etc/cinder", "{root}/etc/cinder/resource_filters.json")),
     "neutron": Part(("neutron", *_API), "neutron"),
-    # The shell is for migrations over SSH. Masakari's API does not start without an api-paste.ini in
-    # /etc, although it takes its pipeline from the environment's.
+    # The shell is for migrations over SSH. Masakari's API does not start without an api-paste.ini in /etc.
     "nova": Part(("nova", *_API), "nova", ("--shell=/bin/sh",),
                  commands=_stock("/etc/nova", "{root}/etc/nova/api-paste.ini")),
     "nova-compute": Part(("nova",), "nova", ("--shell=/bin/sh",), ("/var/lib/nova/instances",),
