@@ -6,7 +6,7 @@ import json
 import subprocess
 import time
 
-import yaml
+from ruamel.yaml import YAML
 
 from lab.controlplane import DEPLOY_TIMEOUT_S, ControlPlane, changed
 from lab.labs import with_services
@@ -25,7 +25,7 @@ def openstack(plane: ControlPlane, *words: str) -> str:
 def add_services(plane: ControlPlane, *names: str) -> None:
     """Apply the file with these optional services, which a kept lab may already have."""
     text = plane.file.read_text()
-    deployed = yaml.safe_load(text)["layers"]["api"]["services"]
+    deployed = YAML(typ="safe").load(text)["layers"]["api"]["services"]
     if missing := [name for name in names if name not in deployed]:
         plane.file.write_text(changed(text, with_services(*missing)))
     applied = plane.run("apply", plane.file, "--yes", timeout_s=DEPLOY_TIMEOUT_S)

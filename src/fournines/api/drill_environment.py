@@ -95,10 +95,10 @@ async def environment_of(opened: Opened, via: Via, ssh_config: Path | None,
         recheck_of,
         resources_of,
     )
+    from fournines.drills.observe.host_cpu import has_room_for_full_rates
     from fournines.drills.observe.leftovers import configuration_of
     from fournines.drills.observe.liveness import working
     from fournines.drills.observe.quorum_groups import majorities_of
-    from fournines.drills.observe.host_cpu import has_room_for_full_rates
     from fournines.drills.observe.roles import finding
     from fournines.drills.run.jobs import job_settings, jobs_of
     from fournines.drills.run.tenant import chosen_paths, preparing, rpc_settings
