@@ -19,8 +19,7 @@ RELEASES = ("2026.1", "2025.1", "zed")
 # tests/lab is an area of its own, unless it is listed here: test_bare_hosts.py is bare-hosts.
 AREAS = dict.fromkeys(("building", "control-groups", "requirements", "shared-disk"), "machines")
 OWN_AREAS = {"optional_services/test_telemetry.py": "telemetry",
-             "release_upgrade/test_cloud.py": "release-upgrade-cloud",
-             "release_upgrade/test_to_2026_2.py": "release-upgrade-2026.2"}
+             "release_upgrade/test_cloud.py": "release-upgrade-cloud"}
 # These run whole drills or real daemons against the clock. Each takes seconds, and a noisy host can fail it.
 REAL_TIME = {
     "cli/test_drill_observe.py",

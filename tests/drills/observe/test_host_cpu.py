@@ -34,6 +34,15 @@ def test_waiting_for_a_disk_is_idle_and_guests_are_not_counted_twice() -> None:
     assert reading_of(STAT, 4.0) == Reading(4.0, 105969, 5635, 526997)
 
 
+@pytest.mark.parametrize(("cores", "has_room"), [(2, False), (4, True)])
+def test_full_rates_need_enough_idle_cores(cores: int, has_room: bool, monkeypatch) -> None:
+    half_idle = iter([host_cpu.Reading(0.0, 0, 0, 0), host_cpu.Reading(1.0, 100, 0, 200)])
+    monkeypatch.setattr(host_cpu, "_now", lambda: next(half_idle))
+    monkeypatch.setattr(host_cpu, "READ_EVERY_S", 0.0)
+    monkeypatch.setattr("os.cpu_count", lambda: cores)
+    assert asyncio.run(host_cpu.has_room_for_full_rates()) is has_room
+
+
 def test_shares_are_those_of_the_window() -> None:
     readings = [Reading(0.0, 0, 0, 0), Reading(1.0, 200, 0, 200), Reading(2.0, 210, 50, 400),
                 Reading(3.0, 410, 50, 600)]

@@ -10,9 +10,11 @@ from concurrent.futures import ThreadPoolExecutor
 
 from stage import MEMBERS, VIP, Player, connect_database, haproxy, is_ended, listen, request, serve_database
 
-SLOW_S, HUNG_S = 4.0, 100.0
+SLOW_S, HUNG_S, SLOTS = 4.0, 100.0, 18
+HARD_WORK = "/v3/domains/1"
 delays_s = dict.fromkeys(MEMBERS, 0.0)
 late_databases: set[str] = set()
+late_keystones: set[str] = set()
 
 
 class Service(Player):
@@ -23,21 +25,35 @@ class Service(Player):
         if port == 9200 and address in late_databases:
             self.send_error(503, "Late")
             return
-        time.sleep(delays_s[address])
+        time.sleep(SLOW_S if port == 5000 and address in late_keystones else delays_s[address])
         self.say(200)
 
-    do_DELETE = do_GET
+    def do_DELETE(self) -> None:
+        if self.path != HARD_WORK:
+            self.do_GET()
+            return
+        time.sleep(2 * SLOW_S)
+        self.say(200)
 
 
-def statuses(count: int) -> list[int]:
+def statuses(count: int, path: str = "/v3/users/1", pause_s: float = 0.15) -> list[int]:
     """Of overlapping requests that HAProxy does not send twice. For one that it cuts, version 2.6 sends 502
     and version 3.0 nothing."""
     with ThreadPoolExecutor(count) as pool:
         responses = []
         for _ in range(count):
-            responses.append(pool.submit(request, "DELETE", "/v3/users/1"))
-            time.sleep(0.15)
+            responses.append(pool.submit(request, "DELETE", path))
+            time.sleep(pause_s)
     return sorted({502 if response.exception() else response.result().status for response in responses})
+
+
+def check_of_a_full_server_is_late() -> list[int]:
+    """All slots have slow requests, and the peers' checks stay fast."""
+    with haproxy(3.0):
+        late_keystones.add(MEMBERS[0])
+        found = statuses(SLOTS, HARD_WORK, 0.0)
+    late_keystones.clear()
+    return found
 
 
 def main() -> None:
@@ -46,7 +62,7 @@ def main() -> None:
     for member in MEMBERS:
         listen(member, 9200, Service)
         serve_database(member)
-    seen = {}
+    seen = {"all are full": {"statuses": check_of_a_full_server_is_late()}}
     with haproxy(3.0):
         session, writer = connect_database(VIP)
         late_databases.update(MEMBERS)
