@@ -23,7 +23,7 @@ from typing import NoReturn
 
 from fournines.drills.clients.history import completed, invoked
 from fournines.drills.clients.workloads.paths import tasks, workloads
-from fournines.drills.clients.workloads.workload import Emit, Reply, Workload
+from fournines.drills.clients.workloads.workload import LOGIN_TIMEOUT_S, Emit, Reply, Workload
 from fournines.drills.model.jobs import PAUSE_JOBS, RESUME_JOBS, tag_of
 from fournines.drills.model.operation import Operation, Outcome
 from fournines.drills.model.schedule import Grid, spread
@@ -49,7 +49,7 @@ async def start(workload: Workload, record: Emit | None = None) -> None:
     """Retry until the workload starts, and report each error. ``record`` replaces ``emit``."""
     while True:
         try:
-            async with asyncio.timeout(LAST_PROBES_S):
+            async with asyncio.timeout(LOGIN_TIMEOUT_S + LAST_PROBES_S):
                 await workload.start()
             return
         except Exception as problem:   # any error means that it is not served yet

@@ -13,7 +13,12 @@ import httpx
 
 from fournines.drills.clients import trust
 from fournines.drills.clients.outcomes import HttpError, of_http_error, of_http_status
-from fournines.drills.clients.workloads.workload import CONNECT_TIMEOUT_S, REPLY_TIMEOUT_S, Reply
+from fournines.drills.clients.workloads.workload import (
+    CONNECT_TIMEOUT_S,
+    LOGIN_TIMEOUT_S,
+    REPLY_TIMEOUT_S,
+    Reply,
+)
 from fournines.drills.model.operation import Outcome
 from fournines.drills.model.settings import KeystoneSettings
 
@@ -52,7 +57,8 @@ class Token:
 
     @property
     def value(self) -> str:
-        if time.monotonic() >= self._renew_at_s:
+        is_renewing = self._renewal is not None and not self._renewal.done()
+        if time.monotonic() >= self._renew_at_s and not is_renewing:
             self._renew_at_s = time.monotonic() + RENEW_AGAIN_S
             self._renewal = asyncio.create_task(self._renew())
         return self._value
@@ -109,7 +115,9 @@ async def log_in(web: httpx.AsyncClient, keystone: KeystoneSettings) -> str:
 
 async def authenticate(web: httpx.AsyncClient, keystone: KeystoneSettings) -> httpx.Response:
     """Keystone's response to a login with the account's credentials. Raises httpx.HTTPError."""
-    answer = await web.post(f"{keystone.url}/v3/auth/tokens", json={"auth": credentials(keystone)})
+    timeout = httpx.Timeout(max(LOGIN_TIMEOUT_S, web.timeout.read or 0.0), connect=web.timeout.connect)
+    answer = await web.post(f"{keystone.url}/v3/auth/tokens", json={"auth": credentials(keystone)},
+                            timeout=timeout)
     if answer.status_code == httpx.codes.UNAUTHORIZED and keystone.fallback_user:
         return await authenticate(web, replace(keystone, user=keystone.fallback_user,
                                                password=keystone.fallback_password, fallback_user=""))

@@ -11,6 +11,8 @@ from fournines.drills.model.operation import Outcome
 CONNECT_TIMEOUT_S = 2.0
 REPLY_TIMEOUT_S = 5.0
 """A typical client's timeouts."""
+# All clients log in at once. Keystone also hashes the password of one that has given up, so retries add load.
+LOGIN_TIMEOUT_S = 45.0
 Emit = Callable[[Mapping[str, object]], None]
 
 
