@@ -12,6 +12,7 @@ import fournines.layers
 from cli.test_apply import run
 from fournines.blueprint.contribution import Contribution, Exchange
 from fournines.blueprint.files import NodeFile
+from fournines.cluster.specs.compute_hardware import ComputeHardware
 from fournines.layers.layer import Layer, Site
 from fournines.nodes.fake import FakeNode
 from store_cluster import FrontSpec, World, idle
@@ -23,6 +24,9 @@ class ComputeSpec(FrontSpec):
 
     consoles: tuple[str, ...] = ()
     disks: str = "ceph"
+
+    def hardware_of(self, node: str) -> ComputeHardware:
+        return ComputeHardware()
 
 
 def add_compute(file: Path, world: World, monkeypatch: pytest.MonkeyPatch,

@@ -100,6 +100,8 @@ def idle(**entries) -> Lifecycle:
     return Lifecycle(**{**skipped, "stop": Stop(), "upgrade": Upgrade(), **entries})
 
 
+# What a stand-in for the settings of layer host or loadbalancer must have.
+READ_BY_RULES = {"hosts": {}, "connections": 0, "metrics": False}
 STORE = Layer("store", StoreSpec, (), lambda cluster, timers: Exchange(), store, lifecycle=idle)
 FRONT = Layer("front", FrontSpec, ("store",), lambda cluster, timers: Exchange(), front, lifecycle=idle)
 

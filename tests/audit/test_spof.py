@@ -17,6 +17,7 @@ from fournines.audit.spof.analysis import WeakPoints, weak_points
 from fournines.audit.spof.cuts import cuts
 from fournines.audit.spof.model import HYPERVISORS, VIP, Component, model_of
 from fournines.audit.spof.state import Impact, outcomes
+from fournines.cluster.specs import Database, Membership
 from fournines.cluster.topology import Cluster
 from fournines.report.audit.spof_picture import picture
 
@@ -38,9 +39,9 @@ def placed(cluster: Cluster, **domains: str) -> Cluster:
 
 
 def passive(cluster: Cluster, *agents: str) -> Cluster:
-    fencing = tuple(SimpleNamespace(agent=agent, nodes={}) for agent in agents)
-    layers = {**cluster.layers, "database": SimpleNamespace(pattern="active-passive"),
-              "membership": SimpleNamespace(fencing=fencing)}
+    fencing = tuple(SimpleNamespace(agent=agent, nodes={}, acts_within="") for agent in agents)
+    layers = {**cluster.layers, "database": Database(pattern="active-passive"),
+              "membership": Membership(fencing=fencing)}
     return replace(cluster, layers=layers)
 
 
@@ -111,7 +112,7 @@ def test_of_two_nodes_each_goes_on_alone_if_it_can_fence_the_other(cluster: Clus
     assert {found[link][2] for link in links} == {
         "name the management network's gateway, so that nodes can detect their own link failure "
         "(gateway: ADDRESS)"}
-    unfenced = replace(two, layers={**two.layers, "membership": SimpleNamespace(fencing=())})
+    unfenced = replace(two, layers={**two.layers, "membership": Membership(fencing=())})
     parted = placed(unfenced, ctl1="switch=a", ctl2="switch=b")
     assert singles(weak_points(parted))["the connection between a and b"][0] == "TWICE"
 

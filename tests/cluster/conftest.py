@@ -16,10 +16,13 @@ EXAMPLES = Path(__file__).parents[2] / "examples"
 
 @dataclass(frozen=True, slots=True)
 class NoSettings:
-    """A layer without settings. The rules read these of the layers host and images."""
+    """A layer without settings. The rules read these of the layers that it stands for."""
 
     hosts: ClassVar[Mapping[str, object]] = {}
     brick: ClassVar[str] = ""
+    pattern: ClassVar[str] = ""
+    connections: ClassVar[int] = 0
+    metrics: ClassVar[bool] = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,6 +42,7 @@ class DatabaseSettings:
     pattern: Literal["active-active", "active-passive"] = "active-active"
     buffer_pool_mib: int = 512
     vip: str = ""
+    max_connections: ClassVar[int] = 0
 
     def __post_init__(self) -> None:
         if self.buffer_pool_mib < 1:
@@ -53,6 +57,8 @@ class MessagingSettings:
     memory_share: float = 0.4
     disk_reserve_mb: int = 1000
     vip: str = ""
+    memory_limit_mb: ClassVar[int] = 0
+    metrics: ClassVar[bool] = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -97,6 +103,7 @@ class DeviceSettings:
     level: int = 1
     parameters: Mapping[str, str] = field(default_factory=dict)
     nodes: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
+    acts_within: ClassVar[str] = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -119,6 +126,9 @@ class ApiSettings:
     ldap_domains: ClassVar[Mapping[str, object]] = {}
     volume_backups: ClassVar[None] = None
     availability_zones: ClassVar[str] = ""
+    workers: ClassVar[int] = 0
+    flavors: ClassVar[Mapping[str, object]] = {}
+    images: ClassVar[Mapping[str, object]] = {}
 
 
 @pytest.fixture(scope="session")

@@ -43,7 +43,7 @@ def cluster(recover_within_s: float = 5.0, *, controllers: int = 3, layers: tupl
         name="demo", release="zed", distro="debian-12", recovery=Recovery(recover_within_s),
         networks=networks,
         vips={"internal": Vip("internal", IPv4Address("192.168.42.101"), "management")}, nodes=nodes,
-        layers=dict.fromkeys(layers, object()),
+        layers={name: {} for name in layers},
         overrides={name.replace("__", "."): text for name, text in overrides.items()})
 
 

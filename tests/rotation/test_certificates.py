@@ -25,7 +25,7 @@ from fournines.engine.compile import compile
 from fournines.layers import LAYERS, tls
 from fournines.layers.host import trust
 from fournines.layers.layer import Layer
-from store_cluster import FRONT, FRONT_UNIT, NODES, STORE, World, front
+from store_cluster import FRONT, FRONT_UNIT, NODES, READ_BY_RULES, STORE, World, front
 
 EXAMPLES = Path(__file__).parents[2] / "examples"
 LOAD = Run(("load-certificate",))
@@ -80,7 +80,7 @@ class Fronts:
 @pytest.fixture
 def fronts(file: Path, world: World, monkeypatch: pytest.MonkeyPatch) -> Fronts:
     def layer(name, exchange, contribute):
-        spec = make_dataclass(name, (), frozen=True, namespace={"hosts": {}})
+        spec = make_dataclass(name, (), frozen=True, namespace=READ_BY_RULES)
         return Layer(name, spec, (), exchange, contribute)
 
     layers = (layer("host", lambda cluster, _: Exchange(secrets=(*tls.needs(cluster),)), trust.contribution),

@@ -18,7 +18,7 @@ from fournines.layers import tls
 from fournines.layers.api.spec import ApiSpec
 from fournines.layers.layer import Layer
 from fournines.layers.loadbalancer import tls_config
-from store_cluster import FRONT, NODES, STORE, World
+from store_cluster import FRONT, NODES, READ_BY_RULES, STORE, World
 
 COMMAND = ("rotate", "public-certificate")
 LOAD = Run((*NODE_PYTHON, tls_config.SCRIPT, tls_config.SOCKET))
@@ -47,7 +47,7 @@ def loads(file: Path, world: World, monkeypatch: pytest.MonkeyPatch) -> list[str
                             steps=(reload.step(site),), probes=(reload.probe(),))
 
     def layer(name, exchange=lambda *_: Exchange(), contribute=lambda _: Contribution()):
-        spec = ApiSpec if name == "api" else make_dataclass(name, (), frozen=True, namespace={"hosts": {}})
+        spec = ApiSpec if name == "api" else make_dataclass(name, (), frozen=True, namespace=READ_BY_RULES)
         return Layer(name, spec, (), exchange, contribute)
 
     layers = (layer("host"), layer("api"), STORE, FRONT,

@@ -16,7 +16,7 @@ from fournines.cluster.secrets import SecretStore
 from fournines.layers import tls
 from fournines.layers.api.services.keystone import FERNET_SECRET
 from fournines.layers.layer import Layer
-from store_cluster import FRONT, NODES, STORE, World, front
+from store_cluster import FRONT, NODES, READ_BY_RULES, STORE, World, front
 
 KEYS = "/etc/front.keys"
 RENEWS = {"fernet": "rotate_fernet_keys", "certificates": "renew_certificates"}
@@ -35,7 +35,7 @@ def with_keys(site):
 
 @pytest.fixture
 def opened(file: Path, world: World, monkeypatch: pytest.MonkeyPatch) -> api.Opened:
-    needed = (Layer(name, make_dataclass(name, (), frozen=True, namespace={"hosts": {}}), (),
+    needed = (Layer(name, make_dataclass(name, (), frozen=True, namespace=READ_BY_RULES), (),
                     lambda cluster, timers: Exchange(), lambda site: Contribution())
               for name in ("host", "loadbalancer"))
     layers = (*needed, STORE, replace(FRONT, exchange=exchange, contribute=with_keys))

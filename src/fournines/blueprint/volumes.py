@@ -246,9 +246,13 @@ def sound(found: Sequence[MirroredVolume] | Sequence[SharedVolume], kind: str,
 
 def volume_named(cluster: Cluster, name: str) -> Volume | None:
     """The volume with that name in any layer, or None."""
-    made = (each for settings in cluster.layers.values() for field in ("resources", "volumes")
-            for each in getattr(settings, field, ()) if isinstance(each, MirroredVolume | SharedVolume))
-    return next((each for each in made if each.name == name), None)
+    specs = cluster.specs
+    by_layer: dict[str, Sequence[object]] = {"storage": specs.storage.resources, "san": specs.san.volumes}
+    for layer in cluster.layers:
+        for volume in by_layer.get(layer, ()):
+            if isinstance(volume, MirroredVolume | SharedVolume) and volume.name == name:
+                return volume
+    return None
 
 
 def how_to_write(name: str, mount: str) -> str:

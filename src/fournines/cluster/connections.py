@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from math import ceil
-from typing import Any
 
 from fournines.cluster.topology import COMPUTE, Cluster
 
@@ -19,12 +18,12 @@ _GRAIN = 1000              # so that one more node or service seldom restarts an
 
 def expected(cluster: Cluster, layer: str) -> int:
     """About how many connections stay open. All go to one member, or through one listener of one HAProxy."""
-    api: Any = cluster.layers.get("api")
-    if not hasattr(api, "workers"):
+    api = cluster.specs.api
+    if not api.workers:   # there is no such layer
         return 0
     nodes = 1 if cluster.pattern("api") == "active-passive" else len(cluster.controllers)
-    services: int = nodes * api.workers * sum(_NOVA_CONNECTIONS if name == "nova" else _CONNECTIONS
-                                              for name in api.services)
+    services = nodes * api.workers * sum(_NOVA_CONNECTIONS if name == "nova" else _CONNECTIONS
+                                         for name in api.services)
     computes = len(cluster.with_role(COMPUTE)) if layer == "loadbalancer" else 0
     return services + computes * _COMPUTE_CONNECTIONS
 
@@ -36,7 +35,10 @@ def derived(cluster: Cluster, layer: str) -> int:
 
 def limit(cluster: Cluster, layer: str) -> int:
     """The limit in the cluster file, or else the derived one."""
-    return getattr(cluster.layers.get(layer), KEYS[layer], 0) or derived(cluster, layer)
+    specs = cluster.specs
+    written = {"database": specs.database.max_connections, "loadbalancer": specs.loadbalancer.connections,
+               "cache": specs.cache.connections}
+    return written[layer] or derived(cluster, layer)
 
 
 def sql_clients(cluster: Cluster) -> int:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 
 from fournines.cluster.notation import parse_duration
 from fournines.cluster.topology import Cluster
@@ -17,13 +17,24 @@ NO_POWER_SWITCH = frozenset(f"fence_{name}" for name in (
 
 def power_action_s(cluster: Cluster) -> float:
     """The time of the slowest power switch; that of the lab's BMC where the cluster has none of its own."""
-    devices = _setting(cluster.layers.get("membership"), "fencing")
-    if not isinstance(devices, list | tuple):
-        return LAB_BMC_S
-    stated = [_setting(each, "acts_within") for each in devices if _setting(each, "agent") != WATCHDOG]
-    return max((parse_duration(each) if each else ORDINARY_BMC_S for each in stated), default=LAB_BMC_S)
+    times_s: list[float] = []
+    for agent, acts_within in _devices(cluster):
+        if agent != WATCHDOG:
+            times_s.append(parse_duration(acts_within) if acts_within else ORDINARY_BMC_S)
+    return max(times_s, default=LAB_BMC_S)
 
 
-def _setting(settings: object, name: str) -> object:
-    """The settings of a recorded run are plain data, those of a cluster file are dataclasses."""
-    return settings.get(name) if isinstance(settings, Mapping) else getattr(settings, name, None)
+def _devices(cluster: Cluster) -> Iterator[tuple[object, object]]:
+    """The agent and ``acts_within`` of each fencing device. A recorded run has them as plain data."""
+    settings = cluster.layers.get("membership")
+    recorded = settings.get("fencing") if isinstance(settings, Mapping) else None
+    devices = cluster.specs.membership.fencing
+    if isinstance(recorded, list | tuple):
+        for entry in recorded:
+            if isinstance(entry, Mapping):
+                yield entry.get("agent"), entry.get("acts_within")
+            else:
+                yield None, None
+    elif not isinstance(devices, str):
+        for device in devices:
+            yield device.agent, device.acts_within

@@ -41,6 +41,7 @@ from fournines.cluster.schema import (
     layers_model,
     schema,
 )
+from fournines.cluster.specs import Specs
 from fournines.cluster.spelling import respelled, unwritable_settings
 from fournines.cluster.timers.derive import BY_NAME, derive
 from fournines.cluster.timers.overrides import ALIASES, read_overrides
@@ -137,9 +138,11 @@ def _path_of(finding: Finding, settings: Mapping[str, Path]) -> Path:
 
 def _with_images_in(folder: FilePath, layers: Mapping[str, Any]) -> Mapping[str, object]:
     """With the path of each public image taken as relative to the folder."""
+    if not Specs(layers).api.images:
+        return layers
     images = {name: replace(image, path=str(folder.absolute() / image.path)) if image.path else image
-              for name, image in getattr(layers.get("api"), "images", {}).items()}
-    return {**layers, "api": replace(layers["api"], images=images)} if images else layers
+              for name, image in layers["api"].images.items()}
+    return {**layers, "api": replace(layers["api"], images=images)}
 
 
 def _wrong_certificates(cluster: Cluster, path: FilePath) -> list[Problem]:

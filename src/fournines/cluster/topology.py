@@ -215,7 +215,7 @@ class Cluster:
 
     @cached_property
     def specs(self) -> Specs:
-        """The layers' settings with their types. Not for a recorded cluster, which has plain data."""
+        """The layers' settings with their types. A recorded cluster has only a few: see ``Specs``."""
         return Specs(self.layers)
 
     def node(self, name: str) -> Node:
@@ -252,9 +252,7 @@ class Cluster:
     @cached_property
     def remote_nodes(self) -> tuple[Node, ...]:
         """The computes that Pacemaker watches and fences as remote nodes, for instance recovery."""
-        settings = self.layers.get("instances")
-        recovers = (settings.get("recover") if isinstance(settings, Mapping)   # a recorded run
-                    else getattr(settings, "recover", False))
+        recovers = self.specs.instances.recover
         return tuple(node for node in self.with_role(COMPUTE) if recovers and not node.has(CONTROLLER))
 
     @property
@@ -265,10 +263,9 @@ class Cluster:
     @property
     def arbitrated(self) -> bool:
         """Whether Corosync has an arbitrator, either a node of the file or an external one."""
-        settings = self.layers.get("membership")
-        named = (settings.get("arbitrator") if isinstance(settings, Mapping)   # a recorded run
-                 else getattr(settings, "arbitrator", ""))
-        return settings is not None and bool(self.arbitrators or named)
+        if self.layers.get("membership") is None:
+            return False
+        return bool(self.arbitrators or self.specs.membership.arbitrator)
 
     @property
     def gateway(self) -> IPv4Address | None:
@@ -290,11 +287,8 @@ class Cluster:
         return None
 
     def pattern(self, layer: str) -> str:
-        """``active-active`` or ``active-passive``. Empty if the layer has no pattern or is not deployed. In a
-        recorded cluster the settings are plain data."""
-        settings = self.layers.get(layer)
-        return str(settings.get("pattern", "") if isinstance(settings, Mapping)
-                   else getattr(settings, "pattern", ""))
+        """``active-active`` or ``active-passive``. Empty if the layer has no pattern or is not deployed."""
+        return self.specs.pattern(layer)
 
     def interface(self, node: Node, network: str) -> str:
         """The name of a node's interface in a network, or empty if the file does not say."""
@@ -337,9 +331,8 @@ class Cluster:
         vip = self.vips.get(PUBLIC)
         if vip is None or vip is self.service_vip or "loadbalancer" not in self.layers:
             return None
-        passive = {layer: settings for layer, settings in self.layers.items()
-                   if self.pattern(layer) == "active-passive"}
-        taken = any(getattr(settings, "vip", "") == PUBLIC for settings in passive.values())
+        passive = [layer for layer in self.layers if self.pattern(layer) == "active-passive"]
+        taken = any(self.specs.vip(layer) == PUBLIC for layer in passive)
         return None if taken or "api" in passive else vip
 
     @property

@@ -60,24 +60,24 @@ def cache_address(cluster: Cluster) -> str:
 
 def consoles(cluster: Cluster) -> tuple[str, ...]:
     """The kinds of graphical console that instances get."""
-    return tuple(getattr(cluster.layers.get("compute"), "consoles", ()))
+    return cluster.specs.compute.consoles
 
 
 def has_local_disks(cluster: Cluster) -> bool:
     """Whether instances keep their disks on the computes."""
-    return getattr(cluster.layers.get("compute"), "disks", "") == "local"
+    return cluster.specs.compute.disks == "local"
 
 
 def volume_packages(cluster: Cluster) -> tuple[str, ...]:
     """What a controller or a compute needs to attach the volumes of Cinder's further back ends."""
     nfs = cluster.platform.distribution.packages.nfs_client
-    further = getattr(cluster.layers.get("api"), "volume_backends", {}).values()
+    further = cluster.specs.api.volume_backends.values()
     return tuple(dict.fromkeys(name for each in further for name in (nfs if each.nfs else each.packages)))
 
 
 def availability_zone(cluster: Cluster, node: Node) -> str:
     """Of a compute or gateway. Empty if the cloud has no zones."""
-    return node.domains.get(getattr(cluster.layers.get("api"), "availability_zones", ""), "")
+    return node.domains.get(cluster.specs.api.availability_zones, "")
 
 
 def ovn_tls_port(port: int) -> int:

@@ -29,10 +29,9 @@ _AGENT_LOOKUPS = ("fetch_extra_metadata", "instance_discovery_method", "identity
 
 def one_address(cluster: Cluster, layer: str) -> IPv4Address | None:
     """The VIP of a layer whose pattern is active-passive. None for any other pattern."""
-    settings = cluster.layers.get(layer)
-    if getattr(settings, "pattern", "") != ACTIVE_PASSIVE:
+    if cluster.pattern(layer) != ACTIVE_PASSIVE:
         return None
-    return cluster.vips.get(getattr(settings, "vip", ""), cluster.service_vip).address
+    return cluster.vips.get(cluster.specs.vip(layer), cluster.service_vip).address
 
 
 def _several_brokers(cluster: Cluster) -> list[IPv4Address]:
@@ -107,12 +106,12 @@ def ovn_tls(cluster: Cluster, identity: tls.Identity, *databases: str) -> Sectio
 
 def notifications(cluster: Cluster) -> Section:
     """``[oslo_messaging_notifications]``."""
-    return {"driver": "messagingv2" if getattr(cluster.layers["api"], "notifications", False) else "noop"}
+    return {"driver": "messagingv2" if cluster.specs.api.notifications else "noop"}
 
 
 def region(cluster: Cluster) -> str:
     """The region of the cluster's endpoints."""
-    return str(getattr(cluster.layers["api"], "region"))  # noqa: B009 - layers do not import each other
+    return cluster.specs.api.region
 
 
 def identity_secret(user: str) -> str:
@@ -159,7 +158,7 @@ def policy_text(rules: Mapping[str, str]) -> bytes:
 
 def key_manager(site: Site) -> dict[str, Section]:
     """How a service reaches Barbican, if the cloud has it. It does so with the user's token."""
-    if "barbican" not in getattr(site.cluster.layers["api"], "services", ()):
+    if "barbican" not in site.cluster.specs.api.services:
         return {}
     return {"key_manager": {"backend": "barbican"},
             "barbican": {"auth_endpoint": _identity_url(site.cluster), "barbican_endpoint_type": "internal",

@@ -25,7 +25,7 @@ def make_cluster(spec: ApiSpec | None = None, others: tuple[str, ...] = OTHERS) 
         name="demo", release="zed", distro="debian12", recovery=Recovery(5.0),
         networks={"management": Network("management", IPv4Network("192.168.42.0/24"))},
         vips={"internal": Vip("internal", IPv4Address("192.168.42.101"), "management")}, nodes=nodes,
-        layers={**dict.fromkeys(others, object()), "api": spec or ApiSpec()})
+        layers={**{name: {} for name in others}, "api": spec or ApiSpec()})
 
 
 def make_site(cluster: Cluster) -> Site:

@@ -34,6 +34,7 @@ class OneAtATime:
     """Settings of another layer whose pattern is active-passive."""
 
     pattern = "active-passive"
+    max_connections = 0
 
     def __init__(self, vip: str) -> None:
         self.vip = vip

@@ -222,7 +222,7 @@ def test_devices_that_cannot_be_used_are_refused(settings: dict[str, object], wh
 def test_unclaimed_vips_become_resources(fenced: Site) -> None:
     assert [each.id for each in configuration.addresses(fenced).primitives] == ["p_ip_internal"]
     assert not configuration.addresses(with_resources(fenced, resources=MYSQL))
-    balanced = replace(fenced.cluster, layers={**fenced.cluster.layers, "loadbalancer": object()})
+    balanced = replace(fenced.cluster, layers={**fenced.cluster.layers, "loadbalancer": {}})
     assert not configuration.addresses(replace(fenced, cluster=balanced))
 
 

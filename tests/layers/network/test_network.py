@@ -29,7 +29,7 @@ def make_cluster(spec: NetworkSpec | None = None, others: tuple[str, ...] = ("me
         name="demo", release="zed", distro="debian12", recovery=Recovery(30.0),
         networks={"management": Network("management", IPv4Network("192.168.42.0/24"))},
         vips={"internal": Vip("internal", IPv4Address("192.168.42.101"), "management")}, nodes=nodes,
-        layers={**dict.fromkeys(others, object()), "network": spec or NetworkSpec()})
+        layers={**{name: {} for name in others}, "network": spec or NetworkSpec()})
 
 
 def make_site(cluster: Cluster) -> Site:

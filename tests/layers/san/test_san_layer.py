@@ -35,7 +35,7 @@ def site() -> Site:
     nodes = tuple(Node(name, {"management": IPv4Address(f"192.168.42.{81 + number}")})
                   for number, name in enumerate(NODES))
     made = Cluster("san", "zed", "debian12", Recovery(24.0), networks={"management": management}, vips={},
-                   nodes=nodes, layers={"membership": object(), "san": SanSpec((MYSQL,))})
+                   nodes=nodes, layers={"membership": {}, "san": SanSpec((MYSQL,))})
     return Site(made, derive(made), {})
 
 

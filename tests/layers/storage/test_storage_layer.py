@@ -46,7 +46,7 @@ def cluster(controllers: int = 2, **layers: object) -> Cluster:
         networks={name: Network(name, cidr) for name, cidr in networks.items()}, vips={},
         nodes=tuple(Node(f"node{number}", dict(zip(networks, map(IPv4Address, pair), strict=True)))
                     for number, pair in enumerate(addresses[:controllers], 1)),
-        layers={"membership": object(), "storage": StorageSpec((MYSQL, RABBITMQ)), **layers})
+        layers={"membership": {}, "storage": StorageSpec((MYSQL, RABBITMQ)), **layers})
 
 
 @pytest.fixture

@@ -68,7 +68,7 @@ def _lost_wheels(opened: Opened) -> Iterator[Finding]:
 
 def _lost_images(opened: Opened) -> Iterator[Finding]:
     """A warning, because only the apply that creates an image needs its file."""
-    for name, image in getattr(opened.cluster.layers.get("api"), "images", {}).items():
+    for name, image in opened.cluster.specs.api.images.items():
         if image.path and not os.path.isfile(image.path):
             yield Finding(Severity.WARNING, f"{image.path} is no file, so image {name} cannot be created",
                           "copy the file there, or correct the path", where=f"layers.api.images.{name}.path")
@@ -76,7 +76,7 @@ def _lost_images(opened: Opened) -> Iterator[Finding]:
 
 def _shared_ports(opened: Opened) -> Iterator[Finding]:
     """DRBD's are the only ports that the operator chooses."""
-    for index, volume in enumerate(getattr(opened.cluster.layers.get("storage"), "resources", ())):
+    for index, volume in enumerate(opened.cluster.specs.storage.resources):
         purposes = dict.fromkeys(port.purpose for port in opened.ports() if port.protocol == "tcp"
                                  and port.number <= volume.port <= (port.last or port.number))
         if len(purposes) > 1:

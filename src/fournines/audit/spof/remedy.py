@@ -108,11 +108,12 @@ _FENCES = (
 
 def _more_fencing(cluster: Cluster) -> Iterator[_Change]:
     """Additional fencing levels. The last shares no failure domain with the node."""
-    membership = cluster.layers.get("membership")
-    devices = getattr(membership, "fencing", ())
-    for cost, agent, what in _FENCES if membership is not None and devices != "lab" else ():
-        added = SimpleNamespace(agent=agent, nodes={})
-        layers = {**cluster.layers, "membership": SimpleNamespace(fencing=(*devices, added))}
+    devices = cluster.specs.membership.fencing
+    if "membership" not in cluster.layers or isinstance(devices, str):
+        return
+    for cost, agent, what in _FENCES:
+        added = SimpleNamespace(agent=agent, nodes={}, acts_within="")
+        layers = {**cluster.layers, "membership": SimpleNamespace(fencing=(*devices, added), arbitrator="")}
         yield _Change(cost, what, model_of(replace(cluster, layers=layers)))
 
 

@@ -62,7 +62,7 @@ def _is_active_active(draft: Draft, layer: str) -> bool:
     """True also if the settings are invalid or have no pattern."""
     if layer not in draft.layers:
         return False
-    return bool(getattr(draft.layers[layer], "pattern", "active-active") == "active-active")
+    return draft.specs.pattern(layer) != "active-passive"
 
 
 def _domains(draft: Draft) -> Iterator[Problem]:

@@ -181,8 +181,8 @@ def _too_many_vips(draft: Draft) -> Iterator[Problem]:
 
 def _missing_vips(draft: Draft) -> Iterator[Problem]:
     """The load balancer and every active-passive layer need a VIP."""
-    for layer, settings in draft.layers.items() if not draft.vips else ():
-        moves = getattr(settings, "pattern", "") == "active-passive"
+    for layer in draft.layers if not draft.vips else ():
+        moves = draft.specs.pattern(layer) == "active-passive"
         if moves or layer == "loadbalancer":
             purpose = "be reached at" if moves else "hold"
             yield Problem(("layers", layer), f"layer {layer} has no VIP to {purpose}",
@@ -193,8 +193,10 @@ def _shared_vips(draft: Draft) -> Iterator[Problem]:
     """Layers that fail over separately need separate VIPs."""
     usual = "internal" if "internal" in draft.vips else next(iter(draft.vips), "")
     owners = {usual: "loadbalancer"} if "loadbalancer" in draft.layers and usual else {}
-    for layer, settings in draft.layers.items():
-        if getattr(settings, "pattern", "") != "active-passive" or not hasattr(settings, "vip"):
+    with_vip = draft.specs.with_vip
+    for layer in draft.layers:
+        settings = with_vip.get(layer)
+        if settings is None or settings.pattern != "active-passive":
             continue
         vip = settings.vip or ("api" if layer == "api" and "api" in draft.vips else usual)
         if vip in owners:

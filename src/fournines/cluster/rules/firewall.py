@@ -19,7 +19,7 @@ def firewall_errors(cluster: Cluster) -> Iterator[Problem]:
         "backend_clients": "" if layers.keys() & {*_BACKENDS, "ceph"} else "the cluster has no back end",
         "api_clients": "the cluster has no APIs" if "api" not in layers
         else "" if cluster.vips and cluster.public_vip else "the APIs have one VIP, which anyone may reach",
-        "metrics_clients": "" if any(getattr(settings, "metrics", False) for settings in layers.values())
+        "metrics_clients": "" if cluster.specs.loadbalancer.metrics or cluster.specs.messaging.metrics
         else "neither loadbalancer nor messaging has metrics: true",
     }
     clients = _client_lists(cluster)

@@ -11,9 +11,8 @@ from fournines.cluster.wording import proposal
 
 def interface_errors(cluster: Cluster) -> Iterator[Problem]:
     """Names that nothing would use, and interfaces that Open vSwitch cannot take over."""
-    ovn = cluster.layers.get("ovn")
     for name, network in cluster.networks.items():
-        if network.routed and name == getattr(ovn, "external_network", ""):
+        if network.routed and name == cluster.specs.ovn.external_network:
             yield Problem(("networks", name, "routed"), f"network {name} has floating IPs, which need one "
                           "subnet", "remove routed; computes need no address in it", at_key=True)
     if "host" not in cluster.layers:

@@ -30,7 +30,7 @@ def membership(draft: Draft) -> Iterator[Problem]:
         yield from _fencing(draft)
         return
     for layer in _ACTIVE_PASSIVE:
-        needs_it = layer in _ALWAYS or getattr(draft.layers.get(layer), "pattern", "") == "active-passive"
+        needs_it = layer in _ALWAYS or draft.specs.pattern(layer) == "active-passive"
         if layer in draft.layers and needs_it:
             yield Problem(("layers", layer), f"layer {layer} needs Pacemaker, but there is no layer "
                           "membership", "write membership: {fencing: [...]} under layers", at_key=True)

@@ -18,13 +18,14 @@ def needs_address(draft: Draft, node: DraftNode, network: str) -> bool:
     cidr = draft.networks.get(network)
     if cidr and node.has(CONTROLLER) and any(vip in cidr for vip in draft.vips.values() if vip):
         return True   # Keepalived finds the VIP's interface by the node's own address
-    ovn = draft.layers.get("ovn")
     if draft.is_invalid("ovn"):
         return False   # the network's purpose is unknown
-    if network == getattr(ovn, "external_network", None):
-        return any(map(node.has, getattr(ovn, "external_roles", ()))) and network not in node.interfaces
-    if network == getattr(ovn, "tunnel_network", None):
-        return node.has(GATEWAY) or node.has(COMPUTE)
+    if "ovn" in draft.layers:
+        ovn = draft.specs.ovn
+        if network == ovn.external_network:
+            return any(map(node.has, ovn.external_roles)) and network not in node.interfaces
+        if network == ovn.tunnel_network:
+            return node.has(GATEWAY) or node.has(COMPUTE)
     return node.has(CONTROLLER)
 
 

@@ -97,7 +97,7 @@ def _ignored_settings(cluster: Cluster) -> Iterator[Problem]:
             pattern, other = _ONLY_WITH_PATTERN.get((layer, item.name)), _REPLACED_BY.get((layer, item.name))
             if pattern and pattern != cluster.pattern(layer):
                 cause = f"pattern {cluster.pattern(layer)}"
-            elif other and getattr(settings, other, None):
+            elif other and getattr(settings, other):
                 cause = other
             else:
                 continue
@@ -121,7 +121,7 @@ def _exposed_backends(cluster: Cluster) -> Iterator[Problem]:
 
 
 def _unused_public_vip(cluster: Cluster) -> Iterator[Problem]:
-    named = any(getattr(settings, "vip", "") == PUBLIC for settings in cluster.layers.values())
+    named = any(cluster.specs.vip(layer) == PUBLIC for layer in cluster.layers)
     if PUBLIC in cluster.vips and not (cluster.public_vip or named or cluster.service_vip.name == PUBLIC):
         yield Problem(("vips", PUBLIC), "VIP public serves nothing, because the APIs are not behind a load "
                       "balancer", "remove it, or use layer loadbalancer with active-active APIs", at_key=True)
@@ -129,8 +129,8 @@ def _unused_public_vip(cluster: Cluster) -> Iterator[Problem]:
 
 def _ignored_vip_settings(cluster: Cluster) -> Iterator[Problem]:
     service = cluster.service_vip.name
-    for layer, settings in cluster.layers.items():
-        vip = getattr(settings, "vip", "")
+    for layer in cluster.layers:
+        vip = cluster.specs.vip(layer)
         if vip not in ("", service) and cluster.pattern(layer) == "active-active":
             yield Problem(("layers", layer, "vip"), f"vip of layer {layer} has no effect with pattern "
                           f"active-active, which uses VIP {service}", f"remove vip: {vip}", at_key=True)

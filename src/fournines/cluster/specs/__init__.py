@@ -7,13 +7,14 @@ file does not have. A test checks the names against the layer's own dataclass.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, fields, replace
 from ipaddress import IPv4Address
-from typing import Protocol, TypeVar, cast
+from typing import Any, Protocol, TypeVar, cast
 
 BACKUP_USER = "cinder-backup"
 """The Ceph user of volume backups."""
 _Settings = TypeVar("_Settings")
+_READ_FROM_RUNS = ("pattern", "recover", "arbitrator")
 
 
 class Volume(Protocol):
@@ -31,6 +32,7 @@ class DrbdVolume(Volume, Protocol):
 class FenceDevice(Protocol):
     agent: str
     level: int
+    acts_within: str
     parameters: Mapping[str, object]
     nodes: Mapping[str, Mapping[str, object]]
 
@@ -41,10 +43,21 @@ class LdapDomain(Protocol):
 
 class VolumeBackend(Protocol):
     driver: str
+    pool: str
+    nfs: str
+    packages: tuple[str, ...]
 
 
 class VolumeBackups(Protocol):
     rbd_pool: str
+
+
+class Flavor(Protocol):
+    group: str
+
+
+class PublicImage(Protocol):
+    path: str
 
 
 class ExternalCeph(Protocol):
@@ -58,6 +71,19 @@ class Api:
     ldap_domains: Mapping[str, LdapDomain] = field(default_factory=dict)
     volume_backups: VolumeBackups | None = None
     availability_zones: str = ""
+    pattern: str = ""
+    vip: str = ""
+    workers: int = 0
+    region: str = ""
+    notifications: bool = False
+    flavors: Mapping[str, Flavor] = field(default_factory=dict)
+    images: Mapping[str, PublicImage] = field(default_factory=dict)
+
+
+@dataclass(frozen=True, slots=True)
+class Cache:
+    memory_mb: int = 0
+    connections: int = 0
 
 
 @dataclass(frozen=True, slots=True)
@@ -72,6 +98,16 @@ class Compute:
 
 
 @dataclass(frozen=True, slots=True)
+class Database:
+    pattern: str = ""
+    vip: str = ""
+    volume: str = ""
+    buffer_pool_mib: int = 0
+    gcache_mib: int = 0
+    max_connections: int = 0
+
+
+@dataclass(frozen=True, slots=True)
 class Firewall:
     backend_clients: tuple[str, ...] = ()
     api_clients: tuple[str, ...] = ()
@@ -81,6 +117,8 @@ class Firewall:
 @dataclass(frozen=True, slots=True)
 class Host:
     hosts: Mapping[str, IPv4Address] = field(default_factory=dict)
+    proxy: str = ""
+    no_proxy: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,6 +129,13 @@ class Images:
 @dataclass(frozen=True, slots=True)
 class Instances:
     recover: bool = False
+    fence_at_most: int = 0
+
+
+@dataclass(frozen=True, slots=True)
+class Loadbalancer:
+    connections: int = 0
+    metrics: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,8 +146,27 @@ class Membership:
 
 
 @dataclass(frozen=True, slots=True)
+class Messaging:
+    pattern: str = ""
+    vip: str = ""
+    volume: str = ""
+    memory_limit_mb: int = 0
+    metrics: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class Network:
+    pattern: str = ""
+
+
+@dataclass(frozen=True, slots=True)
 class Ovn:
     external_network: str = ""
+    external_roles: tuple[str, ...] = ()
+    tunnel_network: str = "management"
+    mtu: int = 0
+    dns_domain: str = ""
+    provider_networks: Mapping[str, object] = field(default_factory=dict)
 
 
 @dataclass(frozen=True, slots=True)
@@ -116,20 +180,57 @@ class Storage:
 
 
 class Specs:
-    """The settings of each layer. ``layers`` has None for those of a draft that are invalid."""
+    """The settings of each layer. ``layers`` has None for those of a draft that are invalid.
+
+    A recorded run has plain data. Of that, only the keys in ``_READ_FROM_RUNS`` are read."""
 
     def __init__(self, layers: Mapping[str, object]) -> None:
         def of(name: str, absent: _Settings) -> _Settings:
-            return absent if layers.get(name) is None else cast("_Settings", layers[name])
+            settings = layers.get(name)
+            if settings is None:
+                return absent
+            if isinstance(settings, Mapping):
+                return cast("_Settings", _from_run(absent, settings))
+            return cast("_Settings", settings)
 
         self.api = of("api", Api())
+        self.cache = of("cache", Cache())
         self.ceph = of("ceph", Ceph())
         self.compute = of("compute", Compute())
+        self.database = of("database", Database())
         self.firewall = of("firewall", Firewall())
         self.host = of("host", Host())
         self.images = of("images", Images())
         self.instances = of("instances", Instances())
+        self.loadbalancer = of("loadbalancer", Loadbalancer())
         self.membership = of("membership", Membership())
+        self.messaging = of("messaging", Messaging())
+        self.network = of("network", Network())
         self.ovn = of("ovn", Ovn())
         self.san = of("san", San())
         self.storage = of("storage", Storage())
+
+    @property
+    def with_vip(self) -> Mapping[str, Api | Database | Messaging]:
+        """The layers that can name a VIP of their own."""
+        return {"api": self.api, "database": self.database, "messaging": self.messaging}
+
+    def vip(self, layer: str) -> str:
+        """The name of the VIP in a layer's settings, or empty."""
+        settings = self.with_vip.get(layer)
+        return "" if settings is None else settings.vip
+
+    def pattern(self, layer: str) -> str:
+        """``active-active`` or ``active-passive``. Empty if the layer has no pattern or is absent."""
+        if layer == "network":
+            return self.network.pattern
+        settings = self.with_vip.get(layer)
+        return "" if settings is None else settings.pattern
+
+
+def _from_run(defaults: Any, recorded: Mapping[str, object]) -> object:
+    values: dict[str, object] = {}
+    for setting in fields(defaults):
+        if setting.name in _READ_FROM_RUNS and setting.name in recorded:
+            values[setting.name] = recorded[setting.name]
+    return replace(defaults, **values)

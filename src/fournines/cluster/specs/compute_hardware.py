@@ -103,7 +103,7 @@ class ComputeHardware:
 def by_compute(cluster: Cluster) -> dict[str, ComputeHardware]:
     """The settings of each compute."""
     spec: Any = cluster.layers.get("compute")   # a layer's spec, which this package cannot import
-    if not hasattr(spec, "hardware_of"):
+    if spec is None:
         return {}
     return {node.name: spec.hardware_of(node.name) for node in cluster.with_role(COMPUTE)}
 
@@ -118,7 +118,7 @@ def pci_aliases(cluster: Cluster) -> tuple[str, ...]:
 def scheduler_filters(cluster: Cluster) -> tuple[str, ...]:
     """The filters that the computes and flavors need besides Nova's defaults."""
     computes = by_compute(cluster).values()
-    flavors = getattr(cluster.layers.get("api"), "flavors", {}).values()
+    flavors = cluster.specs.api.flavors.values()
     needed = {AGGREGATE_FILTER: any(flavor.group for flavor in flavors),
               PCI_FILTER: any(hardware.pci_devices for hardware in computes),
               NUMA_FILTER: any(hardware.dedicated_cpus or hardware.huge_pages for hardware in computes)}

@@ -60,7 +60,7 @@ def chosen_paths(options: TenantOptions, cluster: Cluster, *, in_lab: bool,
         return frozenset()
     check_options(options)
     paths = set(TenantPath) - options.skip
-    if "cinder" not in getattr(cluster.layers.get("api"), "services", ()) and not options.server:
+    if "cinder" not in cluster.specs.api.services and not options.server:
         paths.discard(TenantPath.VOLUME)
     if options.server and not options.volume_device and TenantPath.VOLUME in paths:
         progress("leaving out volume writes: name a blank device of the server with --volume-device")

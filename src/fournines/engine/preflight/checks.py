@@ -79,10 +79,10 @@ def _addresses(cluster: Cluster, node: Node, host: Host) -> Iterator[Finding]:
 
 
 def _tenant_networks(cluster: Cluster, node: Node, host: Host) -> Iterator[Finding]:
-    ovn = cluster.layers.get("ovn")
-    if ovn is None or not (node.has(COMPUTE) or node.has(GATEWAY)):
+    if "ovn" not in cluster.layers or not (node.has(COMPUTE) or node.has(GATEWAY)):
         return
-    tunnel, external, mtu = (getattr(ovn, key) for key in ("tunnel_network", "external_network", "mtu"))
+    ovn = cluster.specs.ovn
+    tunnel, external, mtu = ovn.tunnel_network, ovn.external_network, ovn.mtu
     for each in host.addresses or ():
         if each.address.ip == node.addresses.get(tunnel) and each.mtu < mtu:
             yield _warning(f"{each.interface} has MTU {each.mtu}, but layer ovn has mtu {mtu}",

@@ -37,7 +37,7 @@ def client_address(cluster: Cluster, network: Network) -> IPv4Address:
 
 def segments(cluster: Cluster) -> tuple[str, ...]:
     """The networks and provider networks. Each is one bridge, which passes VLAN tags through."""
-    return (*cluster.networks, *getattr(cluster.layers.get("ovn"), "provider_networks", ()))
+    return (*cluster.networks, *cluster.specs.ovn.provider_networks)
 
 
 class LabLinks:

@@ -81,8 +81,7 @@ def run_tempest(cluster: Cluster, credentials: Mapping[str, str], directory: Pat
         raise LabError(f"{options.regex!r} is not a usable regular expression: {problem.msg}",
                        hint="for example: tempest.api.image or 'identity|volume'") from None
     client = client_argv(cluster, ())
-    root = ensure_tempest_image(cluster.platform.distro, progress, Paths(),
-                                getattr(cluster.layers.get("api"), "services", ()))
+    root = ensure_tempest_image(cluster.platform.distro, progress, Paths(), cluster.specs.api.services)
     image = options.guest_image or guest.ensure_guest_image(progress)
     make_private_directory(directory)
     for name in ("prepare.py", "exclude.txt"):

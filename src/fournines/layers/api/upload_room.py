@@ -60,5 +60,6 @@ def parse_room(reply: JsonValue) -> int:
 
 
 def _local_store(site: Site) -> tuple[str, ...]:
-    layers = site.cluster.layers
-    return () if "ceph" in layers else (getattr(layers.get("images"), "brick", glance.IMAGES),)
+    if "ceph" in site.cluster.layers:
+        return ()
+    return (site.cluster.specs.images.brick or glance.IMAGES,)

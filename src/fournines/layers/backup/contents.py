@@ -22,7 +22,7 @@ def chosen(site: Site, *, images: bool) -> tuple[Dataset, ...]:
 
 def services(cluster: Cluster) -> tuple[str, ...]:
     """The OpenStack services in the cluster file."""
-    return tuple(getattr(cluster.layers.get("api"), "services", ()))
+    return cluster.specs.api.services
 
 
 def description(site: Site, *, images: bool) -> dict[str, object]:
@@ -43,7 +43,7 @@ def left_out(cluster: Cluster, *, images: bool) -> Iterator[str]:
         yield "the image files, which are on each controller's own disk without the layer images"
     if "images" in layers and not images:
         yield "the image files"
-    further = getattr(layers.get("api"), "volume_backends", {}).values()
+    further = cluster.specs.api.volume_backends.values()
     if "cinder" in services(cluster) and ("ceph" not in layers or not all(each.pool for each in further)):
         yield "the contents of Cinder's volumes"
     if backends.has_local_disks(cluster):

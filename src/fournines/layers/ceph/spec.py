@@ -35,7 +35,7 @@ _MEDIUM = impossible("its data would stay on the former OSD", "remove the node, 
 
 def _renames(edit: Edit) -> bool:
     """Gnocchi's names, which are the last, can be chosen when it is added."""
-    used = None if "gnocchi" in getattr(edit.old.layers.get("api"), "services", ()) else -1
+    used = None if "gnocchi" in edit.old.specs.api.services else -1
     return (any(edit.former.user(name) != edit.section.user(name) for name in _NAMED["users"][:used])
             or any(edit.former.pool(name) != edit.section.pool(name) for name in _NAMED["pools"][:used]))
 

@@ -53,7 +53,7 @@ def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
                                         where="layers.compute")])
     backends.require_layers(cluster, "the layer compute", "layers.compute", ("ovn",))
     backends.require_nodes(cluster, "compute", COMPUTE, 1)
-    services = getattr(cluster.layers.get("api"), "services", ())
+    services = cluster.specs.api.services
     if "nova" not in services:
         raise ClusterFileError([Finding(Severity.ERROR, "the layer compute needs the service nova",
                                         "add nova to services of the layer api", where="layers.compute")])
@@ -125,7 +125,7 @@ def _contribute(site: Site) -> Contribution:
 def _availability(cluster: Cluster, below: Below) -> list[ModelService]:
     """Running instances need their disks, but no API and no OVN database."""
     disks = tuple(each.name for each in below.get("ceph", ())[-1:])
-    tunnel = getattr(cluster.layers.get("ovn"), "tunnel_network", "management")
+    tunnel = cluster.specs.ovn.tunnel_network
     return [ModelService(HYPERVISORS, Way.ANY, _nodes(cluster), (), (), disks, access=("management", tunnel),
                          tier=Tier.TENANT)]
 

@@ -30,10 +30,10 @@ def _storage_mb(cluster: Cluster, node: Node) -> int:
 
 
 def _controller_mb(cluster: Cluster) -> int:
-    layers: Any = cluster.layers
-    caches = sum(getattr(layers.get(layer), name, 0) for layer, name in (
-        ("database", "buffer_pool_mib"), ("database", "gcache_mib"), ("cache", "memory_mb")))
-    broker = getattr(layers.get("messaging"), "memory_limit_mb", 0) or _BROKER_MB
-    workers: int = len(layers["api"].services) * layers["api"].workers
-    return (_SMALL_DAEMONS_MB + caches + broker + workers * _WORKER_MB
-            + (0 if getattr(layers.get("ceph"), "external", True) else _MONITOR_MB))
+    specs = cluster.specs
+    caches_mb = specs.database.buffer_pool_mib + specs.database.gcache_mib + specs.cache.memory_mb
+    broker_mb = specs.messaging.memory_limit_mb or _BROKER_MB
+    workers_mb = len(specs.api.services) * specs.api.workers * _WORKER_MB
+    has_own_ceph = "ceph" in cluster.layers and not specs.ceph.external
+    monitor_mb = _MONITOR_MB if has_own_ceph else 0
+    return _SMALL_DAEMONS_MB + caches_mb + broker_mb + workers_mb + monitor_mb

@@ -25,7 +25,7 @@ _READY_S = 120.0
 
 
 def _is_desired(cluster: Cluster) -> bool:
-    return "ceilometer" in getattr(cluster.layers.get("api"), "services", ())
+    return "ceilometer" in cluster.specs.api.services
 
 
 def packages(cluster: Cluster) -> tuple[str, ...]:

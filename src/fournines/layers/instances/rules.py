@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Any
 
 from fournines.cluster.fencing_speed import NO_POWER_SWITCH, WATCHDOG
 from fournines.cluster.topology import COMPUTE, CONTROLLER, Cluster
@@ -27,7 +26,7 @@ def _parts(cluster: Cluster) -> Iterator[tuple[str, str]]:
         yield (f"{_WHAT} needs the layer membership, whose Pacemaker fences a failed compute",
                "add membership: {fencing: [...]} with a device for every controller and compute; in a lab, "
                "membership: {fencing: lab}")
-    if "masakari" not in getattr(cluster.layers.get("api"), "services", ()):
+    if "masakari" not in cluster.specs.api.services:
         yield f"{_WHAT} needs the service masakari", "add masakari to services of the layer api"
 
 
@@ -35,7 +34,7 @@ def _computes(cluster: Cluster) -> Iterator[tuple[str, str]]:
     computes = cluster.with_role(COMPUTE)
     if len(computes) == 1:
         yield f"{_WHAT} needs a second compute, on which the instances can restart", "add one"
-    elif 0 < len(computes) <= (limit := getattr(cluster.layers["instances"], "fence_at_most", 0)):
+    elif 0 < len(computes) <= (limit := cluster.specs.instances.fence_at_most):
         yield (f"fence_at_most is {limit}, which leaves none of the {len(computes)} computes to take the "
                "instances", f"write at most {len(computes) - 1}")
     for node in computes:
@@ -49,8 +48,9 @@ def _computes(cluster: Cluster) -> Iterator[tuple[str, str]]:
 
 def _fencing(cluster: Cluster) -> Iterator[tuple[str, str]]:
     """An instance's disks are in Ceph, so only a loss of power surely stops it from writing."""
-    listed: Any = getattr(cluster.layers.get("membership"), "fencing", ())
-    devices = () if isinstance(listed, str) else listed
+    devices = cluster.specs.membership.fencing
+    if isinstance(devices, str):   # the lab's BMC
+        return
     if any(device.agent == WATCHDOG for device in devices):
         yield (f"{_WHAT} cannot be combined with {WATCHDOG}, because computes run no sbd",
                "remove that fencing level")

@@ -23,7 +23,7 @@ def check(cluster: Cluster, spec: OvnSpec) -> None:
     chassis = [node.name for node in cluster.with_role(COMPUTE, GATEWAY)]
     problems += [(f"node_datapaths names {name}, which is neither a compute nor a gateway",
                   proposal(name, chassis)) for name in spec.node_datapaths if name not in chassis]
-    if "neutron" not in getattr(cluster.layers.get("api"), "services", ()):
+    if "neutron" not in cluster.specs.api.services:
         problems.append(("the layer ovn needs the service neutron",
                          "add neutron to services of the layer api"))
     if problems:

@@ -45,8 +45,8 @@ def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
 
     disks = tuple(Disk(each.disk, LAB_DISK_MIB) for each in volumes)
     # A service's layer binds its group to its volume. Any other volume's mount must follow the promotion too.
-    taken = {getattr(settings, "volume", "") for name, settings in cluster.layers.items()
-             if cluster.pattern(name) == "active-passive"}
+    named = {"database": cluster.specs.database.volume, "messaging": cluster.specs.messaging.volume}
+    taken = {volume for layer, volume in named.items() if cluster.pattern(layer) == "active-passive"}
     bound = (each.carries(each.mounted_id) for each in volumes if each.name not in taken)
     return Exchange(resources=sum(bound, resources(volumes, timers)),
                     before_resources=procedures.before_resources(volumes),

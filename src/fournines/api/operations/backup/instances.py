@@ -87,7 +87,7 @@ class Instances:
     async def _survey(self, context: Context) -> None:
         rows = await self._query(context, nova_database.MOVED)
         self._moved = {uuid: host for uuid, host in map(str.split, rows.splitlines())}
-        if "cinder" in getattr(context.site.cluster.layers["api"], "services", ()):
+        if "cinder" in context.site.cluster.specs.api.services:
             images = await _output(context, self._database, "list the volumes in Ceph",
                                    ("rbd", "--id", backends.ceph_user(context.site.cluster, "cinder"), "ls",
                                     backends.ceph_pool(context.site.cluster, backends.VOLUMES_POOL)))

@@ -33,14 +33,14 @@ def parse_names(reply: JsonValue) -> tuple[str, ...]:
 
 def _requests(site: Site, node: Node, name: str, image: Image) -> tuple[Request, ...]:
     cluster = site.cluster
-    host = cluster.layers.get("host")
-    is_direct = urlsplit(image.url).hostname in getattr(host, "no_proxy", ())
+    host = cluster.specs.host
+    is_direct = urlsplit(image.url).hostname in host.no_proxy
     properties = {key: value if key in _NOT_TEXT else property_text(value)
                   for key, value in image.properties.items()}
     arguments = {
         "login": cloud.login(site, node), "url": f"{GLANCE.member_url(site, node)}/v2/images",
         "directory": _DIRECTORY, "source": image.url, "checksum": image.checksum, "format": image.format,
-        "proxy": "" if is_direct else getattr(host, "proxy", ""),
+        "proxy": "" if is_direct else host.proxy,
         # Ceph clones only raw images.
         "image": {**properties, "name": name, "container_format": "bare",
                   "disk_format": "raw" if "ceph" in cluster.layers else image.format}}

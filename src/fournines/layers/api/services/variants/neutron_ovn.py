@@ -61,7 +61,7 @@ def _config(site: Site, node: Node) -> ini.Document:
             **({"external_dns_driver": "designate"} if has_designate else {}),
             "api_workers": neutron.NEUTRON_WSGI.processes(cluster),   # the size of its part of the hash ring
             "rpc_workers": 0,
-            "global_physnet_mtu": getattr(cluster.layers["ovn"], "mtu"),  # noqa: B009 - another layer's spec
+            "global_physnet_mtu": cluster.specs.ovn.mtu,
             "state_path": "/var/lib/neutron",
             "notify_nova_on_port_status_changes": has_nova,
             "notify_nova_on_port_data_changes": has_nova,
@@ -81,7 +81,7 @@ def _config(site: Site, node: Node) -> ini.Document:
 def _dns_domain(cluster: Cluster) -> str:
     """Neutron publishes nothing in Designate unless it has a domain for the internal names."""
     default = "openstack.internal" if "designate" in settings.spec_of(cluster).services else ""
-    return getattr(cluster.layers["ovn"], "dns_domain", "") or default
+    return cluster.specs.ovn.dns_domain or default
 
 
 def _ml2(site: Site) -> ini.Document:
