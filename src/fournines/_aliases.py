@@ -144,6 +144,8 @@ MODULES = {
     "layers.api.rolling_upgrade": "layers.api.lifecycle.rolling_upgrade",
     "layers.api.errands": "layers.api.agent_check",
     "layers.api.leaving": "layers.api.drain",
+    "layers.api.node.glance_api": "layers.zed.node.glance_api",
+    "layers.api.node.keystone_wsgi": "layers.zed.node.keystone_wsgi",
     "layers.api.services.ceilometer": "layers.api.services.telemetry.ceilometer",
     # nodes
     "nodes.agent.asking": "nodes.agent.sockets",

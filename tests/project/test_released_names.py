@@ -50,6 +50,9 @@ def test_every_alias_is_the_same_object_as_its_target():
         return getattr(import_module(module), name)
 
     for old, new in MODULES.items():
+        if f"fournines.{old}" in ONLY_ON_NODES:
+            assert find_spec(f"fournines.{new}"), old
+            continue
         assert import_module(f"fournines.{old}") is import_module(f"fournines.{new}"), old
     for old, new in NAMES.items():
         assert attribute(old) is attribute(new), old

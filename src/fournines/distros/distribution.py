@@ -12,9 +12,9 @@ Names = tuple[str, ...]
 class Patch(StrEnum):
     """A change that Fournines makes to a program's internals. Each fits Debian 12's version of it only."""
 
-    GLANCE = "glance"       # layers/api/node/glance_api.py
-    KEYSTONE = "keystone"   # layers/api/node/keystone_wsgi.py
-    RABBITMQ = "rabbitmq"   # layers/messaging/node/rabbitmq_code.erl, _commit.erl and _leaders.erl
+    GLANCE = "glance"       # layers/zed/node/glance_api.py
+    KEYSTONE = "keystone"   # layers/zed/node/keystone_wsgi.py
+    RABBITMQ = "rabbitmq"   # layers/zed/node/rabbitmq_code.erl, _commit.erl and _leaders.erl
 
 
 @dataclass(frozen=True, slots=True)

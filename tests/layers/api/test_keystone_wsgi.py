@@ -12,9 +12,9 @@ from pathlib import Path
 
 import pytest
 
-from fournines.layers.api.services import keystone
+from fournines.layers import zed
 
-SCRIPT = Path(keystone.__file__).parents[1] / "node" / "keystone_wsgi.py"
+SCRIPT = Path(zed.__file__).parent / "node" / "keystone_wsgi.py"
 PACKAGES = {
     "xmlschema.py": """
         built = []

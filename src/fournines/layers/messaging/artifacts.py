@@ -82,7 +82,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
         *(NodeFile(path, b"[rabbitmq_prometheus].\n") for path in plugin_files(site)),
         NodeFile(DEFINITIONS, accounts.encode(), 0o640, "root", "rabbitmq", secret=True),
         NodeFile(BROKER_DROP_IN, systemd.emit(_broker_drop_in(site)).encode()),
-        *(script("messaging", path, 0o644) for path in patches(site)),
+        *(script("zed", path, 0o644) for path in patches(site)),
         NodeFile(EPMD_DROP_IN, systemd.emit(_epmd_drop_in(node)).encode()),
         NodeFile(WATCHDOG_UNIT_FILE, systemd.emit(_watchdog_unit(site, node)).encode()),
         script("messaging", WATCHDOG),

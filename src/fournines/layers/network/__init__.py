@@ -2,6 +2,8 @@
 
 They share one host name in Neutron, so all run beside the L2 agent, which plugs their ports. No agent is
 stopped for another, so routers and networks stay up while one is recovered or reconfigured.
+
+For Zed alone. Later releases have the layer ovn instead.
 """
 
 from __future__ import annotations

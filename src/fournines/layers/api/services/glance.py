@@ -67,7 +67,7 @@ def server_files(site: Site, node: Node, mount: str = "") -> tuple[NodeFile, ...
     patched = Patch.GLANCE in site.release.patches
     program = (SCRIPT, *threads) if patched else (site.release.program("glance-api"),)
     command = (*program, f"--config-file={CONFIG}")
-    return (*((script("api", SCRIPT),) if patched else ()),
+    return (*((script("zed", SCRIPT),) if patched else ()),
             units.unit_file(site, UNIT, "glance", "OpenStack Image API", command, port=PORT, mount=mount,
                             before_start=before_start))
 

@@ -38,7 +38,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     return (
         NodeFile(CONFIG, ini.emit(_config(site)).encode(), 0o640, "root", "keystone", secret=True),
         NodeFile(UWSGI, uwsgi.emit(site, node, application)),
-        *((script("api", SCRIPT, 0o644),) if patched else ()),
+        *((script("zed", SCRIPT, 0o644),) if patched else ()),
         units.unit_file(site, UNIT, "keystone", "OpenStack Identity API",
                         uwsgi.command(UWSGI, site.distribution.layout), port=settings.IDENTITY_PORT),
         *ldap.files(site),

@@ -63,7 +63,7 @@ def files(site: Site, spec: MessagingSpec) -> tuple[NodeFile, ...]:
         NodeFile(BROKER_DROP_IN, systemd.emit(_broker_drop_in(site)).encode()),
         NodeFile(EPMD_DROP_IN, systemd.emit(_epmd_drop_in()).encode()),
         script("messaging", CODE_SCRIPT),
-        *(script("messaging", path, 0o644) for path in patches(site)),
+        *(script("zed", path, 0o644) for path in patches(site)),
         *shipped([AGENT]))
 
 

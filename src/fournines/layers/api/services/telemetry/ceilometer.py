@@ -4,6 +4,8 @@ It has no database. Samples go to the broker, where a consumer such as Ceilomete
 Gnocchi must take them. Without ``notifications: true`` it sends nothing. Its user is an administrator,
 because Cinder shows other users only their own project's volumes.
 
+This service is for Zed alone. ``ceilometer_agents.py`` uses its constants on later releases.
+
 Sources: Ceilometer administrator guide (Zed); Debian's ceilometer 19.0 packaging.
 """
 

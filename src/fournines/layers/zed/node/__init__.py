@@ -1,0 +1,1 @@
+"""Wrappers and hooks for the internals of Glance, Keystone and RabbitMQ. ``distros.Patch`` selects them."""
