@@ -113,7 +113,9 @@ def _more_fencing(cluster: Cluster) -> Iterator[_Change]:
         return
     for cost, agent, what in _FENCES:
         added = SimpleNamespace(agent=agent, nodes={}, acts_within="")
-        layers = {**cluster.layers, "membership": SimpleNamespace(fencing=(*devices, added), arbitrator="")}
+        membership = SimpleNamespace(fencing=(*devices, added),
+                                     arbitrator=cluster.specs.membership.arbitrator)
+        layers = {**cluster.layers, "membership": membership}
         yield _Change(cost, what, model_of(replace(cluster, layers=layers)))
 
 
