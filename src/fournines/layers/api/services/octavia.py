@@ -44,7 +44,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
         _drop_in(AGENT_UNIT, {"Service": {
             "RuntimeDirectory": "octavia",
             # A rolling restart must not go on to the next controller while this agent is still loading.
-            "ExecStartPost": systemd.command(("/bin/sh", "-c", _AWAIT_SOCKET)), "TimeoutStartSec": 300}}),
+            "ExecStartPost": systemd.command(("/bin/sh", "-c", _AWAIT_SOCKET)), "TimeoutStartSec": 600}}),
     )
 
 
