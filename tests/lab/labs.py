@@ -112,6 +112,7 @@ LABS: Mapping[str, Recipe] = {
         "  database: {}": "  membership: {fencing: lab}\n  instances: {recover: true}\n  database: {}"}),
     "production": Recipe(EXAMPLES / "production-lab.yaml",
                          {"cluster: production-lab": "cluster: productiontest"}, healthy_within_s=1800.0),
+    "quotas": Recipe(OWN_FILES / "quotas.yaml"),
     "ceph": Recipe(OWN_FILES / "ceph.yaml"),
     "virtual-machine": Recipe(OWN_FILES / "virtual-machine.yaml"),
     # The next two have a longer recovery target than their example, because the lab host is busy.

@@ -1,5 +1,5 @@
 """Members whose roles come from a group in LDAP or at an OpenID provider. The lab has no computes, but short
-tokens, a lockout and small quotas, which no shared lab could have."""
+tokens and a lockout, which no shared lab could have."""
 
 from __future__ import annotations
 
@@ -18,14 +18,13 @@ from lab.site_features import company
 
 ADDRESS, PROJECT = "192.168.42.254", "staff"
 ISSUER = company.ISSUER.replace(company.ADDRESS, ADDRESS)
-TOKEN_S, RECORDS, LOCKOUT = 180, 3, 3
+TOKEN_S, LOCKOUT = 180, 3
 CHANGES = {
     "cluster: demo": "cluster: membertest", "recover_within: 5s": "recover_within: 30s",
     "  images: ": "  # images: ",
     "{services: [keystone, glance]}": f"""
     services: [keystone, barbican, heat]
     workers: 1
-    quotas: {{records: {RECORDS}}}
     ldap_domains:
       corp:
         urls: ["ldaps://{ADDRESS}"]
@@ -127,12 +126,3 @@ def test_wrong_passwords_lock_a_person_out_but_no_service(plane: ControlPlane) -
             for _ in range(LOCKOUT):
                 assert member.cloud.log_in(user, "wrong").status == 401
             assert member.cloud.log_in(user, password).status == status
-
-
-def test_secrets_and_credentials_end_at_their_quotas(plane: ControlPlane) -> None:
-    with new_member(plane) as member:
-        names = [{"name": f"record-{number}"} for number in range(RECORDS + 1)]
-        secrets = [member.send("POST", BARBICAN, "/v1/secrets", name).status for name in names]
-        credentials = [member.send("POST", KEYSTONE, f"/v3/users/{member.id}/application_credentials",
-                                   {"application_credential": name}).status for name in names]
-        assert secrets == credentials == [*[201] * RECORDS, 403]

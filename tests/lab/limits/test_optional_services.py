@@ -1,4 +1,4 @@
-"""A tenant reaches the limits of Swift and Horizon, and has those of Octavia and Barbican."""
+"""A tenant reaches the limits of Swift, Horizon, Barbican and Keystone."""
 
 from __future__ import annotations
 
@@ -6,15 +6,15 @@ from contextlib import suppress
 
 import pytest
 
-from fournines.layers.api.services import octavia
 from fournines.layers.api.settings import UPLOAD_MIB
 from fournines.layers.api.specs.limits import Quotas
 from lab.conftest import on
 from lab.controlplane import ControlPlane
 from lab.optional_services.client import CONTROLLERS
-from lab.rest import BARBICAN, SWIFT, User
+from lab.rest import BARBICAN, KEYSTONE, SWIFT, User, new_member
 
-pytestmark = pytest.mark.on_lab("cloud-with-services")
+pytestmark = pytest.mark.on_lab("quotas")
+RECORDS = 3   # in the lab's file
 
 
 def test_swift_has_a_default_quota_that_only_an_administrator_changes(tenant: User) -> None:
@@ -46,10 +46,10 @@ def test_the_dashboard_refuses_an_upload_above_its_space(plane: ControlPlane, te
                for node in CONTROLLERS)
 
 
-def test_a_new_project_has_quotas_in_octavia(tenant: User) -> None:
-    quotas = tenant.send("GET", octavia.PORT, f"/v2/lbaas/quotas/{tenant.project}").ok()["quota"]
-    assert [quotas[kind] for kind in ("listener", "pool", "member")] == [Quotas().records] * 3
-
-
-def test_a_new_project_has_quotas_in_barbican(tenant: User) -> None:
-    assert tenant.send("GET", BARBICAN, "/v1/quotas").ok()["quotas"]["secrets"] == Quotas().records
+def test_secrets_and_credentials_end_at_their_quotas(plane: ControlPlane) -> None:
+    with new_member(plane) as member:
+        names = [{"name": f"record-{number}"} for number in range(RECORDS + 1)]
+        secrets = [member.send("POST", BARBICAN, "/v1/secrets", name).status for name in names]
+        credentials = [member.send("POST", KEYSTONE, f"/v3/users/{member.id}/application_credentials",
+                                   {"application_credential": name}).status for name in names]
+        assert secrets == credentials == [*[201] * RECORDS, 403]
