@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import json
+from dataclasses import replace
 from pathlib import Path
 
 from fournines.cluster.file import load
 from fournines.cluster.timers import derive
+from fournines.drills.checkers.gaps import LEAST_BASELINE
 from fournines.drills.clients.endpoints import clients_of
 from fournines.drills.clients.workloads.paths import workloads
 from fournines.drills.model.settings import AMQP, CINDER, IMAGES, NEUTRON, ClientSettings, from_data
@@ -51,6 +53,13 @@ def test_an_api_group_is_reached_at_its_vip() -> None:
 def vars_of(settings: ClientSettings) -> dict[str, object]:
     assert settings.amqp is not None
     return {name: getattr(settings.amqp, name) for name in settings.amqp.__dataclass_fields__}
+
+
+def test_low_rates_fill_a_baseline_of_ten_seconds_at_a_long_target() -> None:
+    cluster = load(EXAMPLES / "three-controllers.yaml", SPECS)
+    cluster = replace(cluster, recovery=replace(cluster.recovery, recover_within_s=30.0))
+    periods_s = clients_of(cluster, derive(cluster), Secrets(), low_rates=True)("run_1").periods_s
+    assert max(periods_s.values()) * LEAST_BASELINE < 10
 
 
 def test_a_labs_low_rates_stay_high_enough_for_the_target() -> None:

@@ -11,6 +11,7 @@ from fournines.drills.model.settings import (
     CLOUD_LAB_LISTING_PERIOD_S,
     CLOUD_LAB_PERIOD_S,
     GLANCE,
+    IMAGES,
     LISTING_PERIOD_S,
     PERIOD_S,
     PLANNED_WORK_PERIOD_S,
@@ -107,6 +108,8 @@ def clients_of(cluster: Cluster, timers: Timers,
         if low_rates:
             periods_s |= CLOUD_LAB_PERIOD_S
             periods_s |= dict.fromkeys((GLANCE, *listings), CLOUD_LAB_LISTING_PERIOD_S)
+            if "compute" not in cluster.layers:   # only a cloud's baseline is long enough for those
+                periods_s = {path: min(period_s, PERIOD_S[IMAGES]) for path, period_s in periods_s.items()}
         periods_s = often_enough(periods_s, cluster.recovery.recover_within_s)
         return ClientSettings(host, tcp_port, sql, amqp, keystone, urls.get("glance", ""), listings,
                               cache_port, run, arp, periods_s=periods_s, ca=ca,
