@@ -74,9 +74,8 @@ async def has_room_for_full_rates() -> bool:
     """Whether enough cores are idle before the clients start."""
     first = _now()
     await asyncio.sleep(READ_EVERY_S)
-    last = _now()
-    idle_share = (last.idle_ticks - first.idle_ticks) / max(1, last.all_ticks - first.all_ticks)
-    return idle_share * (os.cpu_count() or 1) >= CORES_FOR_FULL_RATES
+    measured = shares([first, _now()], Window(first.at_s, float("inf")))
+    return measured is not None and measured.idle * (os.cpu_count() or 1) >= CORES_FOR_FULL_RATES
 
 
 @contextmanager
