@@ -192,6 +192,7 @@ def up_and_applied(folder: Path, example: Path, changes: Mapping[str, str],
     text = changed(example.read_text(), changes)
     file = Path(kept or folder).resolve() / "cluster.yaml"
     if not (kept and file.exists()):
+        file.parent.mkdir(parents=True, exist_ok=True)
         if write_files is not None:
             write_files(file.parent)
         file.write_text(text)
