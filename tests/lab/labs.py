@@ -87,6 +87,29 @@ def _only_membership() -> dict[str, str]:
 
 _CLOUD, _ACTIVE_PASSIVE = EXAMPLES / "cloud.yaml", EXAMPLES / "three-node-active-passive-zed.yaml"
 
+VIRTUAL_COMPUTE = {
+    "[controller, storage]": "[controller, storage, gateway]", "[storage]": "[storage, compute]",
+    "172.24.6.0/24": "172.24.6.0/24, gateway: 172.24.6.1",
+    "\nlayers:\n": """
+vips: {internal: 192.168.62.101}
+layers:
+  database: {}
+  messaging: {}
+  cache: {}
+  loadbalancer: {}
+  ovn: {floating_range: 172.24.6.100-172.24.6.200, tunnel_network: tunnel, datapath: userspace}
+  api:
+    services: [keystone, glance, placement, nova, neutron]
+    workers: 1
+    flavors:
+      pinned: {vcpus: 1, ram_mib: 128, disk_gib: 1,
+               properties: {"hw:cpu_policy": dedicated, "hw:mem_page_size": large}}
+  compute:
+    node_hardware:
+      vm1: {dedicated_cpus: "0", huge_pages: {count: 64}}
+"""}
+"""The changes that make the lab virtual-machine a small cloud on KVM."""
+
 BY_RELEASE: Mapping[str, Callable[[str], Recipe]] = {"controllers": _controllers}
 """The labs whose tests run once for each of ``RELEASES``."""
 
@@ -114,7 +137,7 @@ LABS: Mapping[str, Recipe] = {
                          {"cluster: production-lab": "cluster: productiontest"}, healthy_within_s=1800.0),
     "quotas": Recipe(OWN_FILES / "quotas.yaml"),
     "ceph": Recipe(OWN_FILES / "ceph.yaml"),
-    "virtual-machine": Recipe(OWN_FILES / "virtual-machine.yaml"),
+    "virtual-machine": Recipe(OWN_FILES / "virtual-machine.yaml", later=VIRTUAL_COMPUTE),
     # The next two have a longer recovery target than their example, because the lab host is busy.
     "pacemaker": Recipe(_ACTIVE_PASSIVE, {"cluster: active-passive": "cluster: actpass", **_only_membership(),
                                           "recover_within: 20s": "recover_within: 30s"}),

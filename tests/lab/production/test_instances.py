@@ -148,32 +148,5 @@ def test_apparmor_has_confined_the_instance_and_denied_nothing(plane: ControlPla
         assert [line for line in log.splitlines() if 'apparmor="DENIED"' in line] == []
 
 
-def test_an_instance_runs_with_huge_pages_and_a_dedicated_cpu(plane: ControlPlane, address: str) -> None:
-    node = other_than(host_of(plane))
-    plane.change("  compute: {}", f"""    flavors:
-      pinned: {{vcpus: 1, ram_mib: 128, disk_gib: 1,
-               properties: {{"hw:cpu_policy": dedicated, "hw:mem_page_size": large}}}}
-  compute:
-    node_hardware:
-      {node}: {{dedicated_cpus: "0", huge_pages: {{count: 64}}}}""")
-    applied = plane.run("apply", "--yes", timeout_s=2 * BOOT_S)
-    assert applied.code == 0, applied.out + applied.err
-    eventually(lambda: "1" in on(plane.lab, "ctl1", "mariadb", "-Ne", "SELECT total FROM "
-                                 "placement.inventories JOIN placement.resource_classes AS class "
-                                 "ON class.id = resource_class_id WHERE name = 'PCPU'"),
-               "Placement has the dedicated CPU", BOOT_S)
-    try:
-        openstack(plane, "server", "create", "--image=test", "--flavor=pinned", "--network=test", "--wait",
-                  "pinned")
-        domain = on(plane.lab, node, "sh", "-c", "virsh dumpxml $(virsh list --state-running --name)")
-        assert "<vcpupin vcpu='0' cpuset='0'/>" in domain
-        assert re.search(r"HugePages_Total: +64\nHugePages_Free: +0\n",
-                         on(plane.lab, node, "cat", "/proc/meminfo"))
-    finally:
-        openstack(plane, "server", "delete", "--wait", "pinned")
-        openstack(plane, "flavor", "delete", "pinned")
-        on(plane.lab, node, "sysctl", "vm.nr_hugepages=0")
-
-
 def test_every_listening_port_is_documented(plane: ControlPlane) -> None:
     assert undocumented(plane.lab, open_cluster(plane.file).cluster) == {}

@@ -23,7 +23,7 @@ def test_nodes_get_the_machine_that_their_settings_need(plane: ControlPlane) -> 
     assert list(lab.drivers.values()) == ["nspawn"] * 3 + ["qemu"]
     assert on(lab, "vm1", "uname", "--kernel-release") != os.uname().release
     assert "vlan protocol 802.1Q id 10" in on(lab, "vm1", "ip", "-details", "link", "show", "bond0.10")
-    assert len(set(on(lab, "vm1", "lsblk", "--scsi", "-no", "SERIAL").split())) == 2
+    assert len(set(on(lab, "vm1", "lsblk", "--scsi", "-no", "SERIAL").split())) == 3
     assert on(lab, "vm1", "ls", "/dev/kvm")
 
 
