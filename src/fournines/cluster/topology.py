@@ -218,6 +218,11 @@ class Cluster:
         """The layers' settings with their types. A recorded cluster has only a few: see ``Specs``."""
         return Specs(self.layers)
 
+    @property
+    def has_own_ceph(self) -> bool:
+        """Whether Fournines deploys Ceph's monitors and OSDs."""
+        return "ceph" in self.layers and not self.specs.ceph.external
+
     def node(self, name: str) -> Node:
         """The node with that name. Raises KeyError if there is none."""
         return self._by_name[name]

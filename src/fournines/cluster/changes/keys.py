@@ -48,10 +48,6 @@ def _is_external(edit: Edit) -> bool:
     return network is not None and network.cidr == edit.former.cidr
 
 
-def _has_osds(cluster: Cluster) -> bool:
-    return "ceph" in cluster.layers and not cluster.specs.ceph.external
-
-
 def _loses(*roles: str) -> Callable[[Edit], object]:
     return lambda edit: (set(edit.before) - set(edit.after)).intersection(roles)
 
@@ -59,12 +55,12 @@ def _loses(*roles: str) -> Callable[[Edit], object]:
 def racks_of(cluster: Cluster) -> set[str]:
     """The racks over which Ceph spreads its replicas. Empty if it spreads them over hosts."""
     racks = {node.domains.get("rack", "") for node in cluster.with_role(STORAGE)}
-    return racks if _has_osds(cluster) and "" not in racks and len(racks) >= 3 else set()
+    return racks if cluster.has_own_ceph and "" not in racks and len(racks) >= 3 else set()
 
 
 def _changes_rule(edit: Edit) -> bool:
     old, new = edit.old, edit.new
-    return _has_osds(old) and _has_osds(new) and bool(racks_of(old)) != bool(racks_of(new))
+    return old.has_own_ceph and new.has_own_ceph and bool(racks_of(old)) != bool(racks_of(new))
 
 
 def _breaks_racks(edit: Edit) -> bool:
@@ -109,7 +105,7 @@ _REJOIN = "take the node out of the file, run fournines node remove, reinstall i
 ROLES = (
     Impact(Kind.OPERATION, "its OSDs and their data would be cut off", _REJOIN,
            Case(f"removing {STORAGE}, with Ceph",
-                lambda edit: _loses(STORAGE)(edit) and _has_osds(edit.old))),
+                lambda edit: _loses(STORAGE)(edit) and edit.old.has_own_ceph)),
     Impact(Kind.OPERATION, "its services or instances would be cut off", _REJOIN,
            Case(f"removing {CONTROLLER} or {COMPUTE}", _loses(CONTROLLER, COMPUTE)), from_nodes=True),
     disruptive("the routers that are active there lose packets", "run fournines node drain first",

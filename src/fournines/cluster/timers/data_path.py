@@ -24,9 +24,8 @@ _CLAIM_S = 2.0   # measured: 1 s
 
 def chains(cluster: Cluster, target_s: float) -> Iterator[Chain]:
     """An external Ceph has none, because its timers are not ours."""
-    has_own_ceph = "ceph" in cluster.layers and not cluster.specs.ceph.external
     for fault in ("node power loss", "silent drop"):
-        if has_own_ceph:
+        if cluster.has_own_ceph:
             for path in (VOLUME_WRITE, UPLOAD):
                 yield Chain(fault, path, "ceph", (_osd_replaced(target_s),))
         if "ovn" in cluster.layers:

@@ -71,7 +71,7 @@ def _services(cluster: Cluster) -> set[str]:
     """The cluster's optional services."""
     api = cluster.spec(ApiSpec)
     return {*(api.services if api is not None else ()), *(("qdevice",) if cluster.arbitrated else ()),
-            *((BUILT_IN_CEPH,) if "ceph" in cluster.layers and not cluster.specs.ceph.external else ()),
+            *((BUILT_IN_CEPH,) if cluster.has_own_ceph else ()),
             *((VOLUME_BACKUPS,) if api is not None and api.volume_backups else ()),
             *((RECOVERY,) if cluster.remote_nodes else ()),
             *(("qnetd",) if cluster.arbitrators else ()),

@@ -34,6 +34,5 @@ def _controller_mb(cluster: Cluster) -> int:
     caches_mb = specs.database.buffer_pool_mib + specs.database.gcache_mib + specs.cache.memory_mb
     broker_mb = specs.messaging.memory_limit_mb or _BROKER_MB
     workers_mb = len(specs.api.services) * specs.api.workers * _WORKER_MB
-    has_own_ceph = "ceph" in cluster.layers and not specs.ceph.external
-    monitor_mb = _MONITOR_MB if has_own_ceph else 0
+    monitor_mb = _MONITOR_MB if cluster.has_own_ceph else 0
     return _SMALL_DAEMONS_MB + caches_mb + broker_mb + workers_mb + monitor_mb

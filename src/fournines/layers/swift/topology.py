@@ -121,9 +121,8 @@ def problems(cluster: Cluster) -> Iterator[Finding]:
         yield error(f"{REPLICAS} replicas need {REPLICAS} storage nodes with a device and a weight above 0, "
                     f"and the file has {count}", "add storage to the roles of more nodes, with devices")
     ceph: Any = cluster.layers.get("ceph")
-    has_own_ceph = ceph is not None and not cluster.specs.ceph.external
     for name in with_role:
-        if name not in names(swift.storage) and not has_own_ceph:
+        if name not in names(swift.storage) and not cluster.has_own_ceph:
             yield error(f"storage node {name} has no device",
                         f"write {name}: [/dev/DEVICE] under node_devices, or remove its role storage")
         osds = (*ceph.devices_of(name), *ceph.db_devices_of(name)) if ceph else ()
