@@ -23,6 +23,8 @@ OPTIONAL_JOBS = {"heat": "stack", "octavia": "load-balancer", "designate": "dns-
 # The jobs are the load. These clients of a drill would only take CPU time from them.
 WITHOUT_INSTANCE = tuple(word for path in ("server", "floating-ip", "volume", "transfer", "rpc")
                          for word in ("--skip", path))
+# At the default pace, the jobs leave a long operation a fifth of a lab host with two cores.
+SLOW_PACE = ("--job-pause", "90s")
 
 
 def sql(plane: ControlPlane, statement: str, node: str = "ctl1") -> list[str]:

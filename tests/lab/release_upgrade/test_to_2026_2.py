@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from lab.cloud import BOOT_ID, create_instance, in_guest
-from lab.cloud_work.tenant import during, job_verdicts
+from lab.cloud_work.tenant import SLOW_PACE, during, job_verdicts
 from lab.controlplane import ControlPlane
 
 pytestmark = [pytest.mark.on_lab("cloud", area="cloud-to-2026.2"), pytest.mark.destroys_lab]
@@ -18,7 +18,7 @@ def test_the_instance_and_the_clients_live_through_the_upgrade(plane: ControlPla
     boot = in_guest(plane, address, BOOT_ID)
 
     job_verdicts(plane, *during("sed -i 's/^release: 2026.1/release: 2026.2/' cluster.yaml",
-                                "fournines upgrade --yes"), timeout_s=7200)
+                                "fournines upgrade --yes"), *SLOW_PACE, timeout_s=7200)
 
     assert plane.run("repair", "--dry-run", "--older-than", "1m").code == 0
     assert in_guest(plane, address, BOOT_ID) == boot
