@@ -112,6 +112,8 @@ class Migrations:
     """Once no node has old code."""
     checks: Callable[[Site], Sequence[Run]] | None = None
     """Upstream's ``upgrade check`` commands, for a controller that has the new code but does not run it."""
+    false_alarms: tuple[str, ...] = ()
+    """The names of single checks that fail on a healthy cloud."""
 
 
 @dataclass(frozen=True, slots=True)

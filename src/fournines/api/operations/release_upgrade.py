@@ -187,9 +187,10 @@ def _only(blueprint: Blueprint, steps: Mapping[str, Step]) -> Work:
 
 
 async def _check(context: Context) -> None:
-    """oslo.upgradecheck exits with 1 for a warning. So does Python for a crash, but without the results."""
+    """oslo.upgradecheck exits with 1 for a warning and 2 for a failure. A crash prints no results."""
     node = context.site.controllers[0]
     requests = [each for layer in migrations(context) if layer.checks for each in layer.checks(context.site)]
+    false_alarms = [name for layer in migrations(context) for name in layer.false_alarms]
     for request in requests:
         if request.user in context.site.release.broken_checks:
             context.notice(f"the upgrade check of {request.user} is left out: it is broken in this release")
@@ -198,18 +199,25 @@ async def _check(context: Context) -> None:
         done = reply if isinstance(reply, dict) else {"stderr": getattr(reply, "reason", "")}
         name = " ".join([word for word in request.argv if not word.startswith("--")][-3:])
         printed = context.mask(str(done.get("stdout", "")).strip())
-        results = _not_passed(printed) or printed
-        if done.get("rc") == 1 and "Upgrade Check Results" in printed:
-            context.notice(f"{name} warns:\n{results}")
+        results = _not_passed(printed, false_alarms)
+        has_results = done.get("rc") in (1, 2) and "Upgrade Check Results" in printed
+        if has_results and "Result: Failure" not in results:
+            if results:
+                context.notice(f"{name} warns:\n{results}")
         elif done.get("rc") != 0:
-            raise Refused(f"{node}: {name} failed:\n{results or context.mask(str(done['stderr']))[-2000:]}",
+            reason = results or printed or context.mask(str(done["stderr"]))[-2000:]
+            raise Refused(f"{node}: {name} failed:\n{reason}",
                           hint="no service or database was changed. Fix that, then upgrade again")
 
 
-def _not_passed(table: str) -> str:
+def _not_passed(table: str, false_alarms: Collection[str]) -> str:
     """The cells of oslo.upgradecheck's table that have a warning or a failure."""
-    return "\n".join(line.strip("|").rstrip() for cell in re.split(r"(?m)^\+-+\+$", table)
-                     if re.search("Result: (?!Success)", cell) for line in cell.strip().splitlines())
+    lines: list[str] = []
+    for cell in re.split(r"(?m)^\+-+\+$", table):
+        is_false_alarm = any(f"Check: {name} " in cell for name in false_alarms)
+        if re.search("Result: (?!Success)", cell) and not is_false_alarm:
+            lines += (line.strip("|").rstrip() for line in cell.strip().splitlines())
+    return "\n".join(lines)
 
 
 async def _backup(before: Context) -> list[Stage]:

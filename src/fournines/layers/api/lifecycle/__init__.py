@@ -27,5 +27,6 @@ LIFECYCLE = Lifecycle(
     restore=Restore(held_back=procedures.before_start, repeated=(procedures.BOOTSTRAP,)),
     upgrade=Upgrade(stop_first=True, uses_schemas=True, daemons=rolling_upgrade.daemons,
                     migrations=Migrations(rolling_upgrade.expanding, rolling_upgrade.holds_meanwhile,
-                                          rolling_upgrade.online_migrations, rolling_upgrade.checks)),
+                                          rolling_upgrade.online_migrations, rolling_upgrade.checks,
+                                          rolling_upgrade.FALSE_ALARMS)),
     availability=availability.services)

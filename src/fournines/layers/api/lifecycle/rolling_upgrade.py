@@ -19,6 +19,9 @@ from fournines.layers.api.services import chosen
 from fournines.layers.layer import Site
 from fournines.layers.lifecycle import Daemon
 
+# Cinder looks for volumes from before Queens, and finds any that is being created or was never scheduled.
+FALSE_ALARMS = ("Service UUIDs",)
+
 
 def daemons(cluster: Cluster) -> list[Daemon]:
     """In start order, which is upstream's. An API that cannot run beside old daemons follows all of them."""
