@@ -11,6 +11,7 @@ from lab.conftest import on
 from lab.controlplane import ControlPlane
 from lab.optional_services import telemetry, web
 from lab.optional_services.client import NAME, eventually, openstack, shown
+from lab.rest import PASSWORD
 
 pytestmark = [pytest.mark.on_lab("cloud-2026.2", area="other-services-2026.2"), pytest.mark.destroys_lab]
 POLL_OFTEN = "sources: [{name: often, interval: 30, meters: [cpu, volume.size]}]"
@@ -27,15 +28,23 @@ def address(plane: ControlPlane) -> str:
     return floating_ip
 
 
-def test_the_dashboard_lists_the_instance(plane: ControlPlane) -> None:
+@pytest.fixture(scope="module")
+def member(plane: ControlPlane) -> str:
+    """A user with only the role member, in the instance's project."""
+    openstack(plane, f"user create --or-show --password {PASSWORD} colleague")
+    openstack(plane, "role add --user colleague --project admin member")
+    return "colleague"
+
+
+def test_the_dashboard_lists_the_instance(plane: ControlPlane, member: str) -> None:
     with web.window_on(plane) as window:
-        window.log_in(f"https://{NAME}/", "admin", plane.secrets()["api.admin"])
+        window.log_in(f"https://{NAME}/", member, PASSWORD)
         web.list_instances(plane, window, "2026.2")
         assert window.evaluate(web.HAS_STYLES)
 
 
-def test_samples_arrive_and_alarms_fire(plane: ControlPlane) -> None:
-    telemetry.use(plane, f"at-{datetime.now(UTC):%H%M%S}")
+def test_samples_arrive_and_alarms_fire(plane: ControlPlane, member: str) -> None:
+    telemetry.use(plane, f"at-{datetime.now(UTC):%H%M%S}", f"--os-username {member} --os-password {PASSWORD}")
 
 
 def test_masakari_evacuates_a_compute(plane: ControlPlane, address: str) -> None:

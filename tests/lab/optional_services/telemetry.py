@@ -20,22 +20,23 @@ def poll_often(lab: Lab) -> None:
         on(lab, machine.name, "sed", "-i", "s/interval: 300/interval: 60/", "/etc/ceilometer/polling.yaml")
 
 
-def _newest(plane: ControlPlane, resource: str, metric: str) -> tuple[str, float]:
-    command = f"metric measures show --refresh --resource-id {resource} {metric}"
+def _newest(plane: ControlPlane, resource: str, metric: str, login: str = "") -> tuple[str, float]:
+    command = f"{login} metric measures show --refresh --resource-id {resource} {metric}"
     rows = eventually(lambda: shown(plane, command), f"no samples of {metric}", 30.0)
     return rows[-1]["timestamp"], rows[-1]["value"]
 
 
-def use(plane: ControlPlane, name: str) -> None:
-    """Alarms fire once the instance has used more CPU time than now, which takes a new sample."""
+def use(plane: ControlPlane, name: str, login: str = "") -> None:
+    """Alarms fire once the instance has used more CPU time than now, which takes a new sample.
+    ``login`` has the client's options for another user than the administrator."""
     server = shown(plane, "server show test")["id"]
-    _, used = _newest(plane, server, "cpu")
-    alarms = {shown(plane, f"alarm create --name {name}-{number} --type gnocchi_resources_threshold "
+    _, used = _newest(plane, server, "cpu", login)
+    alarms = {shown(plane, f"{login} alarm create --name {name}-{number} --type gnocchi_resources_threshold "
                            f"--resource-type instance --resource-id {server} --metric cpu --granularity 300 "
                            f"--aggregation-method mean --comparison-operator gt --threshold {used}"
                     )["alarm_id"]
               for number in range(ALARMS)}
-    eventually(lambda: alarms <= {each["alarm_id"] for each in shown(plane, "alarm list")
+    eventually(lambda: alarms <= {each["alarm_id"] for each in shown(plane, f"{login} alarm list")
                                   if each["state"] == "alarm"}, "not every alarm fired", 30.0)
 
 
