@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import json
 import sys
+import time
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -18,6 +19,7 @@ sys.path.append("/usr/lib/fournines/python")   # see shipped_library.py
 from fournines.layers.node.openstack_rest import Json, Refusal, ask, cached_login
 
 TOKEN_CACHE = Path("/run/fournines/admin.token")
+PING_S = 2.0
 WRITE_S = 240.0   # a new worker's first write is slow, and other services may be starting beside it
 
 
@@ -31,10 +33,18 @@ def collection(url: str, key: str, headers: dict[str, str]) -> Iterator[Json]:
 
 def listed(lists: Json, token: str, project: str) -> Json:
     """For each named list, one row of ``fields`` per item."""
-    return {name: [[item.get(field) for field in desired["fields"]]
-                   for item in collection(desired["url"].replace("{project}", project), desired["key"],
-                                          {**desired["headers"], "X-Auth-Token": token})]
-            for name, desired in lists.items()}
+    rows = {}
+    for name, desired in lists.items():
+        url = desired["url"].replace("{project}", project)
+        headers = {**desired["headers"], "X-Auth-Token": token}
+        items = list(collection(url, desired["key"], headers))
+        if any(item.get("alive") is False for item in items):
+            # Neutron pings OVN's agents only when they are listed. After two listings at once, it shows
+            # them as dead until they have answered.
+            time.sleep(PING_S)
+            items = list(collection(url, desired["key"], headers))
+        rows[name] = [[item.get(field) for field in desired["fields"]] for item in items]
+    return rows
 
 
 def ensure_network(url: str, network: Json, subnet: Json, token: str) -> None:
