@@ -25,6 +25,7 @@ import json
 import os
 import re
 import stat
+import sys
 import threading
 import time
 from collections.abc import Mapping
@@ -35,6 +36,9 @@ from email.message import Message
 from pathlib import Path
 from socketserver import StreamRequestHandler, ThreadingTCPServer
 from urllib.parse import urljoin, urlsplit
+
+sys.path.append("/usr/lib/fournines/python")   # see shipped_library.py
+from fournines.layers.node import openstack_rest
 
 TOKEN_LIVES_S = 1500.0     # Keystone's tokens last an hour
 LOGIN_PAUSE_S = 10.0       # each login costs Keystone a password hash
@@ -178,20 +182,12 @@ class Account:
 
     def log_in(self) -> bool:
         """Get a new token and return whether that worked. The old token is kept on failure."""
-        asked, domain = self._settings, {"id": "default"}
-        body = {"auth": {
-            "identity": {"methods": ["password"], "password": {
-                "user": {"name": asked.user, "domain": domain, "password": asked.password}}},
-            "scope": {"project": {"name": asked.project, "domain": domain}}}}
+        settings = self._settings
         try:
-            status, headers, answer = request(
-                "POST", f"{asked.identity}/auth/tokens", {"Content-Type": "application/json"},
-                json.dumps(body), ANSWER_S)
-            if status != http.client.CREATED:
-                return False
-            told = json.loads(answer)["token"]
-            self.token = Token(headers["X-Subject-Token"], told["user"]["id"], told["project"]["id"])
-        except (OSError, http.client.HTTPException, ValueError, KeyError):
+            text, described = openstack_rest.token(settings.identity, settings.user, settings.password,
+                                                   settings.project)
+            self.token = Token(text, described["user"]["id"], described["project"]["id"])
+        except (openstack_rest.Refusal, http.client.HTTPException, ValueError, KeyError):
             return False
         return True
 

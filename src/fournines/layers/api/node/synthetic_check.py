@@ -1,7 +1,7 @@
 """Log in and send one request to each API, on this node and through the VIP. Print the results as JSON.
 
 The script is not installed. Each probe sends it on stdin, so it also works on nodes that an earlier version
-deployed. Its settings are JSON in the environment variable ``FOURNINES_CHECK``:
+deployed, and cannot import ``openstack_rest``. Its settings are JSON in the variable ``FOURNINES_CHECK``:
 
     routes     for each route, such as ``vip``: the services' ``origins`` and Keystone's ``identity`` URL
     requests   for each service: the ``path`` to GET, its ``headers`` and the ``user`` that sends it
@@ -103,10 +103,10 @@ def log_in(settings: Json, route: str, user: str) -> Token:
     url, account = f"{settings['routes'][route]['identity']}/auth/tokens", settings["users"][user]
     kept = Path(settings["tokens"], f"check-{user}.token")
 
-    def issue(method: str, self_test: Json) -> Token:
+    def issue(method: str, credentials: Json) -> Token:
         scope = {"project": {"name": account["project"], "domain": DOMAIN}}
-        text, content = send(url, {}, settings["timeout_s"],
-                             {"auth": {"identity": {"methods": [method], method: self_test}, "scope": scope}})
+        identity = {"methods": [method], method: credentials}
+        text, content = send(url, {}, settings["timeout_s"], {"auth": {"identity": identity, "scope": scope}})
         try:
             described = json.loads(content)["token"]
             return Token(text, described["user"]["id"], described["project"]["id"])
