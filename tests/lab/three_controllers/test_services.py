@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import uuid
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 
@@ -11,6 +12,7 @@ from fournines.layers import firewall
 from lab.agents_on_node import runs_the_real_service, ship
 from lab.conftest import connect, eventually, on
 from lab.controlplane import ControlPlane
+from lab.rest import GLANCE, new_member
 from lab.slow_upload import uploaded_slowly, writes
 from lab.three_controllers import NODES
 
@@ -68,6 +70,15 @@ def test_keystone_loads_saml_schemas_on_first_use(plane: ControlPlane) -> None:
         """
     said = on(plane.lab, "ctl1", "runuser", "-u", "keystone", "--", "python3", "-c", evaluate)
     assert said.splitlines()[-1].startswith("['_make'] missing required attribute")
+
+
+@pytest.mark.quick
+@pytest.mark.only_on("2026.1")
+def test_a_refused_upload_gets_its_answer(plane: ControlPlane) -> None:
+    """The body is larger than the sockets' buffers, so HAProxy must read it after Glance has closed."""
+    with new_member(plane) as member:
+        body = (bytes(1 << 20) for _ in range(100))
+        assert member.send("PUT", GLANCE, f"/v2/images/{uuid.uuid4()}/file", body).status == 404
 
 
 @pytest.mark.quick

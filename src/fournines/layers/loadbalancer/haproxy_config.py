@@ -91,6 +91,11 @@ def _global(site: Site, node: Node) -> Iterator[Line]:
     yield ("hard-stop-after", f"{_OLD_WORKERS_END_S}s")
     # Keep the checks of HAProxies that started together from arriving together.
     yield ("spread-checks", 5)
+    # With zero-copy forwarding, HAProxy 3.0 stops reading an upload that the server has refused, and the
+    # client hangs until ``timeout client``.
+    yield (".if", "version_atleast(2.9)")
+    yield ("tune.disable-zero-copy-forwarding",)
+    yield (".endif",)
 
 
 def _lua(site: Site) -> Iterator[Line]:
