@@ -42,6 +42,9 @@ def _release(pins: tuple[Wheel, ...]) -> Release:
         # It reads enabled_backends without registering that option. It checks nothing newer than Wallaby.
         broken_checks=("glance",),
         further_auth_methods=("ec2credential",),
+        # With native threads, the new default, libvirt's event loop waits for the conductor. After one lost
+        # call libvirtd closes the connection for missed keepalives, and nova-compute hangs for good.
+        compute_variables=("OS_NOVA_DISABLE_EVENTLET_PATCHING=false",),
         upgrades_from={"2026.1": before.projects})
 
 

@@ -73,6 +73,8 @@ class Release:
     """The services whose ``upgrade check`` crashes whatever the configuration. An upgrade leaves it out."""
     further_auth_methods: Names = ()
     """What follows application_credential in the default of Keystone's ``[auth] methods``."""
+    compute_variables: Names = ()
+    """NAME=VALUE, for the environment of nova-compute."""
 
     @property
     def projects(self) -> Names:
