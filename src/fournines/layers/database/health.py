@@ -225,7 +225,7 @@ def probes(cluster: Cluster) -> tuple[Probe, ...]:
         Probe(OWN, {node.name: Run((*NODE_PYTHON, DATA_SCRIPT, "own", DATADIR), timeout_s=10)
                     for node in nodes}, parse_own, costly=True),
         Probe(ACCOUNTS, {node.name: Run((*NODE_PYTHON, ACCOUNTS_SCRIPT, "facts"),
-                                        timeout_s=10) for node in nodes}, parse_accounts, costly=True),
+                                        timeout_s=30) for node in nodes}, parse_accounts, costly=True),
         Probe(HEALTH_USER, {node.name: Run(("getent", "passwd", HEALTH_ACCOUNT), check=False)
                             for node in nodes}, parse_user),
         Probe(QUERY, {node.name: _QUERY for node in nodes}, parse_capacity, costly=True),
