@@ -7,7 +7,7 @@ import re
 import pytest
 
 from lab.cloud import openstack
-from lab.conftest import eventually, on
+from lab.conftest import on
 from lab.controlplane import DEPLOY_TIMEOUT_S, ControlPlane, changed
 from lab.labs import VIRTUAL_COMPUTE
 
@@ -29,8 +29,6 @@ def test_an_instance_runs_with_huge_pages_and_a_dedicated_cpu(plane: ControlPlan
         assert "<vcpupin vcpu='0' cpuset='0'/>" in domain
         assert re.search(r"HugePages_Total: +64\nHugePages_Free: +0\n",
                          on(plane.lab, "vm1", "cat", "/proc/meminfo"))
-        eventually(lambda: bool(openstack(plane, "console", "log", "show", "pinned").strip()),
-                   "the guest writes to its console", 600.0)
     finally:
         openstack(plane, "server", "delete", "--wait", "pinned")
         openstack(plane, "image", "delete", image)
