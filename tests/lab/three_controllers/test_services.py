@@ -72,7 +72,6 @@ def test_keystone_loads_saml_schemas_on_first_use(plane: ControlPlane) -> None:
     assert said.splitlines()[-1].startswith("['_make'] missing required attribute")
 
 
-@pytest.mark.quick
 @pytest.mark.only_on("2026.1")
 def test_a_refused_upload_gets_its_answer(plane: ControlPlane) -> None:
     """The body is larger than the sockets' buffers, so HAProxy must read it after Glance has closed."""
