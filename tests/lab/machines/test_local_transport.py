@@ -80,9 +80,14 @@ async def test_a_transient_unit_completes_after_its_client_disconnects(lab: Lab)
         await first
     on(lab, "ctl1", "touch", "/tmp/alone")
 
-    (reply,) = await node.ask([asked("cat /tmp/ended; rm -f /tmp/ended; echo the cause >&2; exit 3")])
+    try:
+        (reply,) = await node.ask([asked("cat /tmp/ended; rm -f /tmp/ended; echo the cause >&2; exit 3")])
+        after_failure = await node.ask([asked("true")])
+    finally:
+        await node.close()
 
     assert isinstance(reply, Failed)
-    assert "daemon\nhush\nthe cause\n" in reply.reason
-    assert await node.ask([asked("true")]) == [{}]   # a failed unit does not block the next
-    await node.close()
+    # The journal has systemd's messages about the unit anywhere between the lines of its output.
+    output = [line for line in reply.reason.removeprefix("sh failed: ").splitlines() if UNIT not in line]
+    assert output == ["daemon", "hush", "the cause"]
+    assert after_failure == [{}]
