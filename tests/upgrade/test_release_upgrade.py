@@ -293,7 +293,8 @@ def test_the_packaged_policies_are_hidden_and_brought_back(tmp_path):
         assert [each.name for each in policy.parent.iterdir()] == [name]
 
 
-@pytest.mark.parametrize(("failed", "code"), [(["Service UUIDs"], 0), (["Service UUIDs", "Drivers"], 1)])
+@pytest.mark.parametrize(("failed", "code"), [
+    (["Service UUIDs"], 0), (["Service UUIDs", "Drivers"], 1), ([], 1)])
 def test_a_volume_that_is_being_created_does_not_stop_it(cloud, failed, code):
     cells = ("| Upgrade Check Results |", *(f"| Check: {name} |\n| Result: Failure |" for name in failed))
     cloud.check = {"rc": 2, "stdout": "\n+---+\n".join(("", *cells, "")), "stderr": ""}

@@ -40,6 +40,7 @@ from fournines.layers import SPECS
 from fournines.layers.layer import Site
 from fournines.layers.lifecycle import Daemon, Migrations
 
+_FAILURE = "Result: Failure"
 _HIDE = 'for f in $1; do [ ! -e "$f" ] || mv "$f" "${f%/*}/.${f##*/}" || exit; done'
 _UNHIDE = 'for f in ${1%/*}/.${1##*/}; do [ ! -e "$f" ] || mv "$f" "${f%/*}/${f##*/.}" || exit; done'
 
@@ -200,8 +201,9 @@ async def _check(context: Context) -> None:
         name = " ".join([word for word in request.argv if not word.startswith("--")][-3:])
         printed = context.mask(str(done.get("stdout", "")).strip())
         results = _not_passed(printed, false_alarms)
-        has_results = done.get("rc") in (1, 2) and "Upgrade Check Results" in printed
-        if has_results and "Result: Failure" not in results:
+        warns = done.get("rc") == 1 and "Upgrade Check Results" in printed
+        only_false_alarms = done.get("rc") == 2 and _FAILURE in printed and _FAILURE not in results
+        if warns or only_false_alarms:
             if results:
                 context.notice(f"{name} warns:\n{results}")
         elif done.get("rc") != 0:
