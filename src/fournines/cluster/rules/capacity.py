@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator
-from typing import Any
 
 from fournines.cluster import connections
 from fournines.cluster.document import Problem
@@ -22,12 +21,11 @@ def capacity_risks(cluster: Cluster) -> Iterator[Problem]:
 
 def _unequal_racks(cluster: Cluster) -> Iterator[Problem]:
     """No rack holds two replicas, so a large rack is of use only as far as the others match it."""
-    ceph: Any = cluster.layers.get("ceph")
     storage = cluster.with_role(STORAGE)
-    if ceph is None or ceph.external or not all("rack" in node.domains for node in storage):
+    if not cluster.has_own_ceph or not all("rack" in node.domains for node in storage):
         return
     osds = Counter(node.domains["rack"] for node in storage
-                   for _ in range(len(ceph.devices_of(node.name)) or 1))
+                   for _ in range(len(cluster.specs.ceph.devices_of(node.name)) or 1))
     if len(osds) < _REPLICAS:
         return
     ranked, total = osds.most_common(), osds.total()

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 from fournines.cluster.topology import CONTROLLER, STORAGE, Cluster, Node
 from fournines.layers.compute.spec import ComputeSpec
 
@@ -25,8 +23,9 @@ def reserved_mb(cluster: Cluster, spec: ComputeSpec, node: Node) -> int:
 
 
 def _storage_mb(cluster: Cluster, node: Node) -> int:
-    ceph: Any = cluster.layers.get("ceph")
-    return 0 if ceph is None or ceph.external else len(ceph.devices_of(node.name)) * _OSD_MB or _FILE_OSD_MB
+    if not cluster.has_own_ceph:
+        return 0
+    return len(cluster.specs.ceph.devices_of(node.name)) * _OSD_MB or _FILE_OSD_MB
 
 
 def _controller_mb(cluster: Cluster) -> int:
