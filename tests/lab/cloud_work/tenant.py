@@ -21,7 +21,7 @@ PATIENCE_S = 600.0
 OPTIONAL_JOBS = {"heat": "stack", "octavia": "load-balancer", "designate": "dns-record", "barbican": "secret",
                  "swift": "object"}
 # The jobs are the load. These clients of a drill would only take CPU time from them.
-WITHOUT_INSTANCE = tuple(word for path in ("server", "floating-ip", "volume", "transfer", "rpc")
+WITHOUT_INSTANCE = tuple(word for path in ("server", "floating-ip", "volume", "transfer", "rpc", "images")
                          for word in ("--skip", path))
 # At the default pace, the jobs leave a long operation a fifth of a lab host with two cores.
 SLOW_PACE = ("--job-pause", "90s")

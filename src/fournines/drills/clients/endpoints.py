@@ -68,12 +68,13 @@ def _pages(cluster: Cluster) -> dict[str, str]:
 
 
 def clients_of(cluster: Cluster, timers: Timers,
-               secrets: Mapping[str, str], *, arp: bool = False,
+               secrets: Mapping[str, str], *, arp: bool = False, uploads: bool = True,
                low_rates: bool = False, planned_work: bool = False) -> Callable[[str], ClientSettings]:
     """A function from a run's name to its settings, with a path for everything that the cluster serves.
 
     ``arp``: the clients are on the VIP's network. ``low_rates``: send fewer requests, for a lab with little
     idle CPU. ``planned_work``: send somewhat fewer, for a lab that runs an operation meanwhile.
+    ``uploads``: also upload images.
     """
     host, ca = str(cluster.service_vip.address), "".join(tls.trusted(cluster, secrets).values())
     encrypted = backends.uses_tls(cluster)
@@ -112,7 +113,7 @@ def clients_of(cluster: Cluster, timers: Timers,
                 periods_s = {path: min(period_s, PERIOD_S[IMAGES]) for path, period_s in periods_s.items()}
         periods_s = often_enough(periods_s, cluster.recovery.recover_within_s)
         return ClientSettings(host, tcp_port, sql, amqp, keystone, urls.get("glance", ""), listings,
-                              cache_port, run, arp, periods_s=periods_s, ca=ca,
+                              cache_port, run, arp, periods_s=periods_s, ca=ca, uploads=uploads,
                               cache_identity=cache_identity, swift_url=urls.get("swift", ""),
                               listing_headers={path: dict(each.headers) for path, each in listed.items()},
                               dashboard=next((path for path, each in listed.items() if each.website), ""))

@@ -10,13 +10,14 @@ SECTORS = 8192   # the first 4 MiB of the instance's volume
 
 
 class TenantPath(StrEnum):
-    """The client paths that only a cloud with compute nodes has, by their names in ``--skip``."""
+    """The client paths that a drill on a cloud with compute nodes can leave out with ``--skip``."""
 
     RPC = "rpc"
     SERVER = "server"
     FLOATING_IP = "floating-ip"
     VOLUME = "volume"
     TRANSFER = "transfer"
+    IMAGES = "images"
 
 
 @dataclass(frozen=True, slots=True)
