@@ -22,6 +22,7 @@ SERVICE_PROJECT, DOMAIN = "service", "Default"
 ACTIVE_PASSIVE = "active-passive"
 # The oslo.messaging versions that added these options.
 _TRANSIENT_QUORUM_SINCE, _HOSTNAME_VERIFICATION_SINCE = (14, 7), (17, 3)
+_QUEUE_MANAGER_SINCE = (17, 3)   # older ones can give two workers one reply queue (bug 2110957)
 COMPUTE_USER, COMPUTE_AGENT_USER = "nova-compute", "ceilometer-compute"
 _AGENT_LOOKUPS = ("fetch_extra_metadata", "instance_discovery_method", "identity_name_discovery",
                   "tenant_name_discovery")
@@ -83,6 +84,20 @@ def messaging(site: Site, account: BrokerAccount) -> Mapping[str, Section]:
             **_broker_tls(site, addresses),
         },
     }
+
+
+def rpc_server_variables(site: Site) -> list[str]:
+    """``Environment=`` of a daemon that must lose no message when it stops. It needs a ``lock_path``.
+
+    Without the queue manager, oslo.messaging deletes its fanout queue before it disconnects. While it waits
+    for the answer, it acknowledges and drops every message that was delivered since the stop began.
+
+    The APIs and commands that share the daemon's file keep their random queue names. The boot ID keeps a node
+    that returns away from queues that hold stale messages, or have expired without its broker.
+    """
+    if site.release.oslo_messaging < _QUEUE_MANAGER_SINCE:
+        return []
+    return ["OS_OSLO_MESSAGING_RABBIT__USE_QUEUE_MANAGER=true", "OS_OSLO_MESSAGING_RABBIT__PROCESSNAME=%N-%b"]
 
 
 def _broker_tls(site: Site, addresses: Sequence[IPv4Address]) -> Section:

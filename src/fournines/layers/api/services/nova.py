@@ -59,6 +59,7 @@ def _as_nova(*argv: str) -> Run:
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     """Its configuration, uWSGI settings and units."""
     layout, config = site.distribution.layout, f"--config-file={CONFIG}"
+    rpc_server = {"Environment": oslo.rpc_server_variables(site)}
     return (
         NodeFile(CONFIG, ini.emit(_config(site, node)).encode(), 0o640, "root", "nova", secret=True),
         NodeFile(UWSGI, uwsgi.emit(site, node, API_WSGI)),
@@ -67,9 +68,9 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
         units.companion_file(site, METADATA_UNIT, "nova", "OpenStack Compute metadata API",
                              uwsgi.command(METADATA_UWSGI, layout)),
         units.companion_file(site, CONDUCTOR_UNIT, "nova", "OpenStack Compute conductor",
-                             (site.release.program("nova-conductor"), config)),
+                             (site.release.program("nova-conductor"), config), rpc_server),
         units.companion_file(site, SCHEDULER_UNIT, "nova", "OpenStack Compute scheduler",
-                             (site.release.program("nova-scheduler"), config)),
+                             (site.release.program("nova-scheduler"), config), rpc_server),
         *(units.companion_file(site, unit, "nova", f"OpenStack Compute {title} proxy",
                                (site.release.program(unit.removesuffix(".service")), config))
           for console, (unit, title) in _PROXIES.items() if console in backends.consoles(site.cluster)),

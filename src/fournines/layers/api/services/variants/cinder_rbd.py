@@ -45,7 +45,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
                         uwsgi.command(cinder.UWSGI, site.distribution.layout), port=cinder.PORT),
         *(units.companion_file(site, unit, "cinder", f"OpenStack Block Storage {title}",
                                (site.release.program(unit.removesuffix(".service")), config),
-                               _unit_settings(site.cluster, unit))
+                               _unit_settings(site, unit))
           for unit, title in titles.items() if unit in companions),
         *(_single_unit(site, config) if SINGLE_UNIT in companions else ()),
     )
@@ -57,11 +57,13 @@ def _single_unit(site: Site, config: str) -> tuple[NodeFile, ...]:
                config)
     return (script("api", WHILE_LOCKED),
             units.companion_file(site, SINGLE_UNIT, "cinder", "OpenStack Block Storage, on one controller",
-                                 command, _unit_settings(site.cluster, SINGLE_UNIT)))
+                                 command, _unit_settings(site, SINGLE_UNIT)))
 
 
-def _unit_settings(cluster: Cluster, unit: str) -> dict[str, systemd.Value]:
-    variables = [] if unit == SCHEDULER_UNIT else [_FEW_ARENAS]
+def _unit_settings(site: Site, unit: str) -> dict[str, systemd.Value]:
+    cluster, variables = site.cluster, oslo.rpc_server_variables(site)
+    if unit != SCHEDULER_UNIT:
+        variables.append(_FEW_ARENAS)
     if unit == SINGLE_UNIT:   # the environment overrides cinder.conf
         names = ",".join(_not_clustered(cluster))
         variables.append(f"OS_DEFAULT__ENABLED_BACKENDS={names} OS_DEFAULT__CLUSTER=")
