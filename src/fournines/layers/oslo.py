@@ -10,7 +10,7 @@ from urllib.parse import quote
 
 from fournines.artifacts.document import Scalar, notice
 from fournines.blueprint.contribution import BrokerAccount
-from fournines.cluster.topology import Cluster
+from fournines.cluster.topology import Cluster, Node
 from fournines.layers import backends, tls
 from fournines.layers.backends import BROKER_PORT as BROKER_PORT
 from fournines.layers.layer import Site
@@ -86,7 +86,7 @@ def messaging(site: Site, account: BrokerAccount) -> Mapping[str, Section]:
     }
 
 
-def rpc_server_variables(site: Site) -> list[str]:
+def rpc_server_variables(site: Site, node: Node, service: str) -> list[str]:
     """``Environment=`` of a daemon that must lose no message when it stops. It needs a ``lock_path``.
 
     Without the queue manager, oslo.messaging deletes its fanout queue before it disconnects. While it waits
@@ -95,9 +95,13 @@ def rpc_server_variables(site: Site) -> list[str]:
     The APIs and commands that share the daemon's file keep their random queue names. The boot ID keeps a node
     that returns away from queues that hold stale messages, or have expired without its broker.
     """
-    if site.release.oslo_messaging < _QUEUE_MANAGER_SINCE:
+    options = {"use_queue_manager": "true", "processname": "%N-%b"}
+    # The environment would override the operator's own choice.
+    is_configured = any(option.service == service and option.name in options
+                        for option in (*site.cluster.config, *node.config))
+    if is_configured or site.release.oslo_messaging < _QUEUE_MANAGER_SINCE:
         return []
-    return ["OS_OSLO_MESSAGING_RABBIT__USE_QUEUE_MANAGER=true", "OS_OSLO_MESSAGING_RABBIT__PROCESSNAME=%N-%b"]
+    return [f"OS_OSLO_MESSAGING_RABBIT__{name.upper()}={value}" for name, value in options.items()]
 
 
 def _broker_tls(site: Site, addresses: Sequence[IPv4Address]) -> Section:

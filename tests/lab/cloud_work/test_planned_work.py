@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from fournines.drills.checkers.jobs import ALL_SUCCEED
-from lab.cloud_work.tenant import during, job_verdicts
+from lab.cloud_work.tenant import SLOW_PACE, during, job_verdicts
 from lab.controlplane import ControlPlane
 
 pytestmark = pytest.mark.on_lab("cloud", area="cloud-planned")
@@ -13,9 +13,9 @@ OPTIONS = ("config:\n  cinder: {DEFAULT: {osapi_max_limit: 900}}\n"
            "  nova: {DEFAULT: {instance_usage_audit_period: day}}\n")
 
 
-def fails_no_job(plane: ControlPlane, *commands: str) -> None:
+def fails_no_job(plane: ControlPlane, *commands: str, pace: tuple[str, ...] = ()) -> None:
     """The drill's own check says whether the commands succeeded."""
-    verdicts = job_verdicts(plane, *during(*commands))
+    verdicts = job_verdicts(plane, *during(*commands), *pace)
     assert ALL_SUCCEED in verdicts
     assert [verdict for question, verdict in verdicts.items()
             if verdict["truth"] == "false" and "recovers within" not in question] == []
@@ -31,4 +31,4 @@ def test_the_drain_of_a_controller(plane: ControlPlane) -> None:
 
 
 def test_the_reboot_of_the_cloud(plane: ControlPlane) -> None:
-    fails_no_job(plane, "fournines reboot --yes")
+    fails_no_job(plane, "fournines reboot --yes", pace=SLOW_PACE)

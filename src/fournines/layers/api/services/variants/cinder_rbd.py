@@ -45,23 +45,23 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
                         uwsgi.command(cinder.UWSGI, site.distribution.layout), port=cinder.PORT),
         *(units.companion_file(site, unit, "cinder", f"OpenStack Block Storage {title}",
                                (site.release.program(unit.removesuffix(".service")), config),
-                               _unit_settings(site, unit))
+                               _unit_settings(site, node, unit))
           for unit, title in titles.items() if unit in companions),
-        *(_single_unit(site, config) if SINGLE_UNIT in companions else ()),
+        *(_single_unit(site, node, config) if SINGLE_UNIT in companions else ()),
     )
 
 
-def _single_unit(site: Site, config: str) -> tuple[NodeFile, ...]:
+def _single_unit(site: Site, node: Node, config: str) -> tuple[NodeFile, ...]:
     """Only the script gets SIGTERM, so that it keeps the lock until cinder-volume has finished."""
     command = (*units.while_locked(site, "cinder", "cinder-volume"), site.release.program("cinder-volume"),
                config)
     return (script("api", WHILE_LOCKED),
             units.companion_file(site, SINGLE_UNIT, "cinder", "OpenStack Block Storage, on one controller",
-                                 command, _unit_settings(site, SINGLE_UNIT)))
+                                 command, _unit_settings(site, node, SINGLE_UNIT)))
 
 
-def _unit_settings(site: Site, unit: str) -> dict[str, systemd.Value]:
-    cluster, variables = site.cluster, oslo.rpc_server_variables(site)
+def _unit_settings(site: Site, node: Node, unit: str) -> dict[str, systemd.Value]:
+    cluster, variables = site.cluster, oslo.rpc_server_variables(site, node, "cinder")
     if unit != SCHEDULER_UNIT:
         variables.append(_FEW_ARENAS)
     if unit == SINGLE_UNIT:   # the environment overrides cinder.conf
