@@ -56,7 +56,7 @@ def released_lab(folder, commit):
     plane.file.write_text(example.replace("cluster: demo", "cluster: takeover"))
     try:
         released(folder, "lab", "up", plane.file)
-        assert "fournines" not in users(plane), "not the release's code"
+        assert plane.run("plan").code == 2, "not the release's code"
         yield plane
     finally:
         assert plane.run("lab", "down", plane.file).code == 0
@@ -92,20 +92,20 @@ def assert_apply_keeps_the_data(plane):
 
 
 def assert_it_is_operated_taken_over_and_restored(plane):
-    """This release has TLS and backups."""
+    """These releases have TLS and backups."""
     def data():
         found = state(plane)
         return {**found, "users": [each for each in found["users"] if not each.endswith(" fournines")]}
 
     populate(plane)
-    before = data()
+    before, has_own_account = data(), "fournines" in users(plane)
     on(plane.lab, "ctl1", "python3", "-c", MESSAGE, "from before")
     released(plane.file.parent, "backup", "--output", "released.tar.age")
 
     checked = plane.run("verify", plane.file, "--json", "--wait=2m")
     assert checked.code == 0, checked.out + checked.err
     assert [each["holds"] for each in json.loads(checked.out)
-            if "its own account" in each["invariant"]] == [False]
+            if "its own account" in each["invariant"]] == [has_own_account]
     for command in ("status", "backup --output new.tar.age", "node drain ctl3", "node resume ctl3", "apply"):
         succeed(plane, *command.split(), plane.file)
 
@@ -120,7 +120,9 @@ def assert_it_is_operated_taken_over_and_restored(plane):
     assert (data(), "fournines" in users(plane)) == (before, True)
 
 
-CHECKS = {"c6e3e032": assert_it_is_operated_taken_over_and_restored, "4dfaf722": assert_apply_keeps_the_data}
+CHECKS = {"9a781699": assert_it_is_operated_taken_over_and_restored,
+          "c6e3e032": assert_it_is_operated_taken_over_and_restored,
+          "4dfaf722": assert_apply_keeps_the_data}
 
 
 @pytest.mark.long
