@@ -19,7 +19,7 @@ sys.path.append("/usr/lib/fournines/python")   # see shipped_library.py
 from fournines.layers.node.openstack_rest import Json, Refusal, ask, cached_login
 
 TOKEN_CACHE = Path("/run/fournines/admin.token")
-PING_S = 2.0
+PING_S, PING_WAITS = 2.0, 7   # a metadata agent delays its answer by up to 10 s
 WRITE_S = 240.0   # a new worker's first write is slow, and other services may be starting beside it
 
 
@@ -31,18 +31,29 @@ def collection(url: str, key: str, headers: dict[str, str]) -> Iterator[Json]:
         url = next((link["href"] for link in page.get(f"{key}_links", ()) if link["rel"] == "next"), "")
 
 
+def pinged_agents(url: str, headers: dict[str, str]) -> list[Json]:
+    """Neutron pings OVN's agents only when they are listed. After two listings at once, it shows them as dead
+    until they have answered. A host on which none answers is waited for only once."""
+    agents = list(collection(url, "agents", headers))
+    for waited in range(PING_WAITS):
+        silent = {agent["host"] for agent in agents if not agent["alive"]}
+        if waited:
+            silent &= {agent["host"] for agent in agents if agent["alive"]}
+        if not silent:
+            break
+        time.sleep(PING_S)
+        agents = list(collection(url, "agents", headers))
+    return agents
+
+
 def listed(lists: Json, token: str, project: str) -> Json:
     """For each named list, one row of ``fields`` per item."""
     rows = {}
     for name, desired in lists.items():
         url = desired["url"].replace("{project}", project)
         headers = {**desired["headers"], "X-Auth-Token": token}
-        items = list(collection(url, desired["key"], headers))
-        if any(item.get("alive") is False for item in items):
-            # Neutron pings OVN's agents only when they are listed. After two listings at once, it shows
-            # them as dead until they have answered.
-            time.sleep(PING_S)
-            items = list(collection(url, desired["key"], headers))
+        key = desired["key"]
+        items = pinged_agents(url, headers) if key == "agents" else collection(url, key, headers)
         rows[name] = [[item.get(field) for field in desired["fields"]] for item in items]
     return rows
 
