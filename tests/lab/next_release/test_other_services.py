@@ -18,18 +18,17 @@ POLL_OFTEN = "sources: [{name: often, interval: 30, meters: [cpu, volume.size]}]
 STOPPED = '{"event":"STOPPED","cluster_status":"OFFLINE","host_status":"NORMAL"}'
 
 
-@pytest.fixture(scope="module", autouse=True)
-def address(plane: ControlPlane) -> str:
-    floating_ip = create_instance(plane)
+@pytest.fixture(scope="module")
+def dashboard_and_telemetry(plane: ControlPlane) -> None:
+    create_instance(plane)
     for machine in plane.lab.machines:
         on(plane.lab, machine.name, "sh", "-c", 'mkdir -p "${0%/*}" && echo "$1" > "$0"',
            "/etc/ceilometer/polling.yaml", POLL_OFTEN)
-    add_services(plane, "horizon", "gnocchi", "aodh", "ceilometer", "masakari")
-    return floating_ip
+    add_services(plane, "horizon", "gnocchi", "aodh", "ceilometer")
 
 
 @pytest.fixture(scope="module")
-def member(plane: ControlPlane) -> str:
+def member(plane: ControlPlane, dashboard_and_telemetry: None) -> str:
     """A user with only the role member, in the instance's project."""
     openstack(plane, f"user create --or-show --password {PASSWORD} colleague")
     openstack(plane, "role add --user colleague --project admin member")
@@ -47,8 +46,10 @@ def test_samples_arrive_and_alarms_fire(plane: ControlPlane, member: str) -> Non
     telemetry.use(plane, f"at-{datetime.now(UTC):%H%M%S}", f"--os-username {member} --os-password {PASSWORD}")
 
 
-def test_masakari_evacuates_a_compute(plane: ControlPlane, address: str) -> None:
+def test_masakari_evacuates_a_compute(plane: ControlPlane) -> None:
     """The test fences and notifies, as Pacemaker does with the layer instances."""
+    address = create_instance(plane)
+    add_services(plane, "masakari")
     host = host_of(plane)
     if not shown(plane, "segment list"):
         openstack(plane, "segment create computes auto COMPUTE")
