@@ -90,6 +90,10 @@ class Cache:
 class Ceph:
     external: ExternalCeph | None = None
 
+    def devices_of(self, node: str) -> tuple[str, ...]:
+        """The devices of a storage node's OSDs."""
+        return ()
+
 
 @dataclass(frozen=True, slots=True)
 class Compute:
