@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import base64
 import re
+import socket
 import subprocess
 import threading
 import time
@@ -82,7 +83,10 @@ def browser(resolver_rules: str) -> Iterator[Browser]:
     arguments = ["--headless", "--no-sandbox", "--disable-gpu", "--no-proxy-server", "--window-size=1280,800",
                  f"--host-resolver-rules={resolver_rules}, MAP * ~NOTFOUND"]
     desired = {"acceptInsecureCerts": True, "goog:chromeOptions": {"args": arguments}}
-    with subprocess.Popen(["chromedriver", "--port=0"], stdout=subprocess.PIPE, text=True) as process:
+    # With --port=0, chromedriver can choose one that is in use for IPv4.
+    with socket.create_server(("127.0.0.1", 0)) as unused:
+        port = unused.getsockname()[1]
+    with subprocess.Popen(["chromedriver", f"--port={port}"], stdout=subprocess.PIPE, text=True) as process:
         try:
             assert process.stdout is not None
             started = (re.search(r"successfully on port (\d+)", line) for line in process.stdout)
