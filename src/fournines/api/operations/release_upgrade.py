@@ -202,8 +202,8 @@ async def _check(context: Context) -> None:
         printed = context.mask(str(done.get("stdout", "")).strip())
         results = _not_passed(printed, false_alarms)
         warns = done.get("rc") == 1 and "Upgrade Check Results" in printed
-        only_false_alarms = done.get("rc") == 2 and _FAILURE in printed and _FAILURE not in results
-        if warns or only_false_alarms:
+        names_failures = done.get("rc") == 2 and _FAILURE in printed
+        if (warns or names_failures) and _FAILURE not in results:
             if results:
                 context.notice(f"{name} warns:\n{results}")
         elif done.get("rc") != 0:
