@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import asyncio
+import gc
 import os
 import shutil
 import signal
@@ -11,6 +13,7 @@ from pathlib import Path
 import pytest
 from hypothesis import HealthCheck, settings
 
+import idle_clock
 import results
 import selection
 from store_cluster import World
@@ -51,6 +54,13 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
             item.add_marker(pytest.mark.skip(reason="needs root"))
     yield
     items.sort(key=selection.order)
+    # Otherwise each full collection walks all modules and tests, and pauses the test that is running.
+    gc.freeze()
+
+
+def pytest_asyncio_loop_factories(item: pytest.Item) -> dict[str, Callable[[], asyncio.AbstractEventLoop]]:
+    on_fake_nodes = item.nodeid.startswith(idle_clock.FOLDERS)
+    return {"loop": idle_clock.IdleClockLoop if on_fake_nodes else asyncio.new_event_loop}
 
 
 @pytest.fixture

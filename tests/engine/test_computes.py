@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import time
 from io import StringIO
 
 import pytest
@@ -51,6 +52,22 @@ async def test_computes_start_in_parallel_up_to_the_limit():
     cloud = await deployed(80)
     assert max(map(len, cloud.overlaps)) == MAX_BATCH
     assert not (await cloud.plan(cloud.blueprint())).actions
+
+
+async def test_a_stall_of_the_test_process_does_not_time_out_a_gate():
+    cloud = Cloud(1)
+    node = cloud.nodes["cmp1"]
+    stalls_s = [0.6]
+
+    def state(_):
+        if node.loaded != b"broken" and stalls_s:
+            time.sleep(stalls_s.pop())
+            return {"state": "down"}
+        return {"state": "down" if stalls_s else "ready"}
+
+    node.script(STATE, state)
+    assert (await run(cloud))[0].outcome == "done"
+    assert not stalls_s
 
 
 async def test_concurrent_computes_share_their_polls_of_a_controller(monkeypatch):
