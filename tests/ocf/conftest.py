@@ -5,7 +5,6 @@ from __future__ import annotations
 import os
 import shutil
 import signal
-import socket
 import subprocess
 import time
 from collections.abc import Iterator, Sequence
@@ -15,6 +14,7 @@ from pathlib import Path
 import pytest
 
 from fournines.layers.resource_agents import shipped
+from ports import free_port
 
 HERE = Path(__file__).parent
 AGENTS = ("keystone", "glance-api", "cinder-api", "neutron-server", "ceilometer-agent-central",
@@ -167,12 +167,6 @@ class Services:
                                           f"TimeoutStopSec={stop_s}\n")
         self.made.append(service)
         return service
-
-
-def free_port() -> int:
-    with socket.socket() as link:
-        link.bind(("127.0.0.1", 0))
-        return int(link.getsockname()[1])
 
 
 @pytest.fixture(scope="session")

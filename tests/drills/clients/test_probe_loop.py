@@ -22,7 +22,7 @@ import aio_pika
 import pymysql
 import pytest
 
-from drills.servers import PASSWORD, Relay, Server, free_port, stop_listening
+from drills.servers import PASSWORD, Relay, Server, stop_listening
 from fournines.drills.checkers.bank import BankState, balanced
 from fournines.drills.checkers.register import register
 from fournines.drills.checkers.writes import compare, kept
@@ -49,6 +49,7 @@ from fournines.drills.model.settings import (
 )
 from fournines.errors import DrillError
 from lab.conftest import command_lines
+from ports import free_port
 
 FAST = dict.fromkeys((SQL_STANDING, SQL_NEW, SQL_REGISTER, SQL_BANK, AMQP, KEYSTONE, GLANCE, TCP), 0.05)
 HOST = "127.0.0.1"

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import base64
 import re
-import socket
 import subprocess
 import threading
 import time
@@ -15,6 +14,8 @@ from pathlib import Path
 from typing import Any
 
 import httpx
+
+from ports import free_port
 
 PATIENCE_S = 300.0
 _ELEMENT = "element-6066-11e4-a52e-4f735466cecf"   # WebDriver's key for a reference to an element
@@ -84,8 +85,7 @@ def browser(resolver_rules: str) -> Iterator[Browser]:
                  f"--host-resolver-rules={resolver_rules}, MAP * ~NOTFOUND"]
     desired = {"acceptInsecureCerts": True, "goog:chromeOptions": {"args": arguments}}
     # With --port=0, chromedriver can choose one that is in use for IPv4.
-    with socket.create_server(("127.0.0.1", 0)) as unused:
-        port = unused.getsockname()[1]
+    port = free_port()
     with subprocess.Popen(["chromedriver", f"--port={port}"], stdout=subprocess.PIPE, text=True) as process:
         try:
             assert process.stdout is not None
