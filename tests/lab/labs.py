@@ -122,9 +122,6 @@ LABS: Mapping[str, Recipe] = {
                                "  cache:": "  backup: {keep: 2, copy: [cp, '{}', /srv/copied]}\n  cache:"}),
     "cloud": _cloud(RELEASES[0]),
     "cloud-2026.2": _cloud("2026.2"),
-    "cloud-with-services": Recipe(_CLOUD, {
-        "cluster: cloud": "cluster: cloudtest",
-        **with_services("swift", "octavia", "heat", "horizon", "barbican", "designate")}),
     "optional-services": Recipe(_CLOUD, {
         "cluster: cloud": "cluster: optionaltest",
         "neutron, cinder]": "neutron, cinder, swift, octavia, heat, horizon]\n    s3: true",

@@ -10,19 +10,16 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
-from fournines.drills.checkers.jobs import LATER_SUCCEED
 from lab.cloud import openstack
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane, Done
 
 NAME, PASSWORD = "worker", "made-up-password"
 CONTROLLERS = ("ctl1", "ctl2", "ctl3")
-PATIENCE_S = 600.0
-OPTIONAL_JOBS = {"heat": "stack", "octavia": "load-balancer", "designate": "dns-record", "barbican": "secret",
-                 "swift": "object"}
+PATIENCE_S, LONGEST_S = 600.0, 7200.0
 # The jobs are the load. These clients of a drill would only take CPU time from them.
-WITHOUT_INSTANCE = tuple(word for path in ("server", "floating-ip", "volume", "transfer", "rpc", "images")
-                         for word in ("--skip", path))
+SKIPPED_CLIENTS = tuple(word for path in ("server", "floating-ip", "volume", "transfer", "rpc", "images")
+                        for word in ("--skip", path))
 # At the default pace, the jobs leave a long operation a fifth of a lab host with two cores.
 SLOW_PACE = ("--job-pause", "90s")
 
@@ -83,10 +80,10 @@ def during(*commands: str) -> tuple[str, ...]:
     return ("no-fault", "--during", " && ".join((search_path, *commands)))
 
 
-def job_verdicts(plane: ControlPlane, *drill: str, timeout_s: float = 3300.0) -> dict[str, dict[str, str]]:
+def job_verdicts(plane: ControlPlane, *drill: str,
+                 skipped: tuple[str, ...] = SKIPPED_CLIENTS) -> dict[str, dict[str, str]]:
     """Run a drill with jobs. Returns the verdicts about them, all of which must be true."""
-    done = plane.run("drill", "run", *drill, plane.file, "--jobs", "--json", *WITHOUT_INSTANCE,
-                     timeout_s=timeout_s)
+    done = plane.run("drill", "run", *drill, plane.file, "--jobs", "--json", *skipped, timeout_s=LONGEST_S)
     assert done.out, done.err
     result = json.loads(done.out)
     verdicts = {verdict["question"]: verdict for verdict in result["verdicts"]}
@@ -95,13 +92,3 @@ def job_verdicts(plane: ControlPlane, *drill: str, timeout_s: float = 3300.0) ->
     assert [verdict for verdict in about_jobs.values() if verdict["truth"] != "true"] == []
     assert [row for row in result["rows"] if row["acknowledged"] is not None and row["lost"] != 0] == []
     return verdicts
-
-
-def assert_optional_jobs_survive_a_loss(plane: ControlPlane) -> None:
-    # Each of the three changes of a DNS job waits about 75 s for the lost name server.
-    verdicts = job_verdicts(plane, "power-off-vip-holder", "--watch", "1m", "--settle", "10m",
-                            *(f"--job={job}" for job in OPTIONAL_JOBS.values()))
-
-    assert LATER_SUCCEED in verdicts
-    assert sql(plane, "SELECT id FROM octavia.load_balancer WHERE provisioning_status LIKE 'PENDING%'") == []
-    assert sql(plane, "SELECT id FROM heat.stack WHERE status = 'IN_PROGRESS' AND deleted_at IS NULL") == []

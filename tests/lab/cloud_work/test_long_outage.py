@@ -1,20 +1,72 @@
-"""A controller stays off for longer than unused reply and fanout queues live."""
+"""A controller with work in progress is off for 35 minutes, and tenants make backups meanwhile."""
 
 from __future__ import annotations
 
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from lab.cloud_work.tenant import PATIENCE_S, member, sql
+from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane
 
 pytestmark = pytest.mark.on_lab("cloud", area="cloud-outage")
+OUTAGE_S = 35 * 60
+"""Longer than unused reply and fanout queues live."""
 
 
-def test_a_controller_that_was_off_for_35_minutes_returns_without_help(plane: ControlPlane) -> None:
+def leave_half_done(plane: ControlPlane, host: str, volumes: list[str], backup: str) -> None:
+    """The rows that a controller has while it backs up, creates, deletes and uploads one volume each."""
+    claim = ("INSERT INTO cinder.workers (created_at, updated_at, deleted, resource_type, resource_id,"
+             " status, service_id, race_preventer) SELECT UTC_TIMESTAMP(), UTC_TIMESTAMP(), 0, 'Volume',"
+             f" '{{}}', '{{}}', id, 0 FROM cinder.services WHERE host = '{host}@ceph'")
+    statements = [f"UPDATE cinder.backups SET status = 'creating', host = '{host}' WHERE id = '{backup}'"]
+    for volume, status in zip(volumes, ("backing-up", "creating", "deleting", "uploading"), strict=True):
+        statements.append(f"UPDATE cinder.volumes SET status = '{status}' WHERE id = '{volume}'")
+        if status in ("creating", "deleting"):
+            statements.append(claim.format(volume, status))
+    sql(plane, "; ".join(statements))
+
+
+def test_its_work_is_settled_twelve_backups_complete_and_it_returns_without_help(plane: ControlPlane) -> None:
+    def back_up(volume: str) -> str:
+        return tenant.create(f"volume backup create {volume}")
+
+    def statuses(table: str, ids: list[str]) -> list[str]:
+        return [sql(plane, f"SELECT status FROM cinder.{table} WHERE id = '{one}'")[0] for one in ids]
+
     machine = plane.lab.machine("ctl3")
-    machine.power_off()
-    time.sleep(35 * 60)
+    with member(plane) as tenant, ThreadPoolExecutor(3) as clients:
+        created = list(clients.map(tenant.create, ["volume create --size 1 data"] * 16))
+        half_done, volumes = created[:4], created[4:]
+        tenant.wait_for("volume", ["available"] * 16)
+        running = back_up(half_done[0])
+        tenant.wait_for("volume backup", ["available"])
+        leave_half_done(plane, "ctl3", half_done, running)
+        # Only ctl3 gets the deletion of this one, which waits in its queue when it loses power.
+        queued = back_up(volumes[0])
+        eventually(lambda: statuses("backups", [queued]) == ["available"], "it is written", PATIENCE_S)
+        on(plane.lab, "ctl3", "systemctl", "kill", "--signal=STOP", "cinder-backup")
+        others = "UPDATE cinder.services SET disabled = {} WHERE topic = 'cinder-backup' AND host <> 'ctl3'"
+        sql(plane, others.format(1))
+        try:
+            tenant.run(f"volume backup delete {queued}")
+        finally:
+            sql(plane, others.format(0))
+        machine.power_off()
+        returns_at = time.monotonic() + OUTAGE_S
+        time.sleep(120)
+
+        later = list(clients.map(back_up, volumes))
+
+        eventually(lambda: statuses("backups", later) == ["available"] * 12, "all complete", PATIENCE_S)
+        print(*(on(plane.lab, node, "journalctl", "--unit=fournines-work*", "--unit=fournines-divert*",
+                   "--since=-10min") for node in ("ctl1", "ctl2")))
+        assert statuses("backups", [running, queued]) == ["error", "deleted"]
+        assert statuses("volumes", half_done) == ["available", "error", "deleted", "available"]
+
+    time.sleep(max(0.0, returns_at - time.monotonic()))
     machine.power_on()
     machine.wait_up()
     plane.wait_healthy()

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -27,56 +26,6 @@ def test_jobs_settle_while_the_controller_is_off_and_later_ones_succeed(plane: C
     verdicts = job_verdicts(plane, "power-off-vip-holder", "--watch", "2m")
     assert LATER_SUCCEED in verdicts
     assert any("interrupted settle" in question for question in verdicts)
-
-
-def leave_half_done(plane: ControlPlane, host: str, volumes: list[str], backup: str) -> None:
-    """The rows that a controller has while it backs up, creates, deletes and uploads one volume each."""
-    claim = ("INSERT INTO cinder.workers (created_at, updated_at, deleted, resource_type, resource_id,"
-             " status, service_id, race_preventer) SELECT UTC_TIMESTAMP(), UTC_TIMESTAMP(), 0, 'Volume',"
-             f" '{{}}', '{{}}', id, 0 FROM cinder.services WHERE host = '{host}@ceph'")
-    statements = [f"UPDATE cinder.backups SET status = 'creating', host = '{host}' WHERE id = '{backup}'"]
-    for volume, status in zip(volumes, ("backing-up", "creating", "deleting", "uploading"), strict=True):
-        statements.append(f"UPDATE cinder.volumes SET status = '{status}' WHERE id = '{volume}'")
-        if status in ("creating", "deleting"):
-            statements.append(claim.format(volume, status))
-    sql(plane, "; ".join(statements))
-
-
-def test_its_work_is_settled_and_twelve_backups_complete_two_minutes_later(plane: ControlPlane) -> None:
-    def back_up(volume: str) -> str:
-        return tenant.create(f"volume backup create {volume}")
-
-    def statuses(table: str, ids: list[str]) -> list[str]:
-        return [sql(plane, f"SELECT status FROM cinder.{table} WHERE id = '{one}'")[0] for one in ids]
-
-    with member(plane) as tenant, ThreadPoolExecutor(3) as clients:
-        created = list(clients.map(tenant.create, ["volume create --size 1 data"] * 16))
-        half_done, volumes = created[:4], created[4:]
-        tenant.wait_for("volume", ["available"] * 16)
-        running = back_up(half_done[0])
-        tenant.wait_for("volume backup", ["available"])
-        leave_half_done(plane, "ctl3", half_done, running)
-        # Only ctl3 gets the deletion of this one, which waits in its queue when it loses power.
-        queued = back_up(volumes[0])
-        eventually(lambda: statuses("backups", [queued]) == ["available"], "it is written", PATIENCE_S)
-        on(plane.lab, "ctl3", "systemctl", "kill", "--signal=STOP", "cinder-backup")
-        others = "UPDATE cinder.services SET disabled = {} WHERE topic = 'cinder-backup' AND host <> 'ctl3'"
-        sql(plane, others.format(1))
-        try:
-            tenant.run(f"volume backup delete {queued}")
-        finally:
-            sql(plane, others.format(0))
-        plane.lab.machine("ctl3").power_off()
-        time.sleep(120)
-
-        later = list(clients.map(back_up, volumes))
-
-        eventually(lambda: statuses("backups", later) == ["available"] * 12, "all complete", PATIENCE_S)
-        print(*(on(plane.lab, node, "journalctl", "--unit=fournines-work*", "--unit=fournines-divert*",
-                   "--since=-10min") for node in ("ctl1", "ctl2")))
-        assert statuses("backups", [running, queued]) == ["error", "deleted"]
-        assert statuses("volumes", half_done) == ["available", "error", "deleted", "available"]
-        tenant.delete_everything()
 
 
 def test_a_restore_on_a_cut_off_controller_leaves_no_half_written_volume(plane: ControlPlane) -> None:

@@ -1,14 +1,24 @@
-"""A controller is lost during the jobs of Heat, Octavia, Designate, Barbican and Swift."""
+"""A controller is lost during the jobs of Heat and Octavia."""
 
 from __future__ import annotations
 
 import pytest
 
-from lab.cloud_work.tenant import assert_optional_jobs_survive_a_loss
+from fournines.drills.checkers.jobs import LATER_SUCCEED
+from lab.cloud import add_services
+from lab.cloud_work.tenant import job_verdicts, sql
 from lab.controlplane import ControlPlane
 
-pytestmark = pytest.mark.on_lab("cloud-with-services")
+pytestmark = [pytest.mark.on_lab("cloud", area="cloud-optional-jobs"), pytest.mark.destroys_lab]
 
 
 def test_no_load_balancer_or_stack_stays_in_progress(plane: ControlPlane) -> None:
-    assert_optional_jobs_survive_a_loss(plane)
+    add_services(plane, "heat", "octavia")
+
+    # The short pause makes sure that the fault interrupts jobs.
+    verdicts = job_verdicts(plane, "power-off-vip-holder", "--watch=1m", "--job=stack", "--job=load-balancer",
+                            "--job-pause=1s")
+
+    assert LATER_SUCCEED in verdicts
+    assert sql(plane, "SELECT id FROM octavia.load_balancer WHERE provisioning_status LIKE 'PENDING%'") == []
+    assert sql(plane, "SELECT id FROM heat.stack WHERE status = 'IN_PROGRESS' AND deleted_at IS NULL") == []

@@ -13,7 +13,13 @@ nodes:
 layers:
   host: {}
   database: {}
+  messaging: {}
   cache: {}
+  etcd: {}
   loadbalancer: {}
   swift: {plain_directory: true, part_power: 6}
-  api: {services: [keystone, swift, horizon, barbican], workers: 1, quotas: {records: 3}}
+  api:
+    services: [keystone, swift, horizon, barbican, designate]
+    name_servers: [ns1.example.org]
+    workers: 1
+    quotas: {records: 3}

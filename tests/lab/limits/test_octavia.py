@@ -8,7 +8,7 @@ from fournines.layers.api.services import octavia
 from fournines.layers.api.specs.limits import Quotas
 from lab.rest import User
 
-pytestmark = pytest.mark.on_lab("cloud-with-services")
+pytestmark = pytest.mark.on_lab("optional-services")
 
 
 def test_a_new_project_has_quotas_in_octavia(tenant: User) -> None:
