@@ -22,6 +22,7 @@ from fournines.blueprint.requests import Failed, MakeDirectory
 from fournines.cluster.tls.settings import Stage, Tls
 from fournines.engine.preflight.facts import gather
 from fournines.engine.steps.service_steps import STAMPS
+from fournines.engine.wait_healthy import CHECKING_AGAIN
 from fournines.errors import Refused
 from fournines.lab.paths import Paths
 from fournines.layers.layer import Site
@@ -292,14 +293,14 @@ def test_status_and_verify(file: Path, world: World, capsys: pytest.CaptureFixtu
 def test_verify_waits_until_healthy_and_reports_what_is_unmet(
         file: Path, world: World, capsys: pytest.CaptureFixture[str]) -> None:
     run("apply")
-    polls = iter((False, False, True))
+    polls = iter((False, False, True, True))
     world.nodes["ctl2"].script(STATE, lambda _request: {"state": "ready" if next(polls) else "joining"})
     capsys.readouterr()
     assert run("verify", "--wait", "20s") == 0
     told = capsys.readouterr()
     assert "2 of 2 invariants hold" in told.out
     assert re.fullmatch(r"after \d+ s: does not hold: every store member is ready: ctl2: store.state is "
-                        r"joining, expected ready\n", told.err)
+                        rf"joining, expected ready\nafter \d+ s: {CHECKING_AGAIN}\n", told.err)
     world.nodes["ctl2"].script(STATE, {"state": "joining"})
     assert run("verify", "--wait", "1s", "--json") == 1
     told = capsys.readouterr()

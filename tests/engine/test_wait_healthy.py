@@ -11,6 +11,8 @@ import pytest
 from fournines.blueprint.requests import Failed
 from fournines.engine.apply import apply
 from fournines.engine.events import ApplyEnded, CheckBegan, CheckWaiting, Event, masked
+from fournines.engine.verify import missing
+from fournines.engine.wait_healthy import CHECKING_AGAIN, check
 from fournines.findings import Severity
 from fournines.nodes.fake import FakeFile
 from store_cluster import ACCOUNT, PASSWORD, STATE, World, make_blueprint, mask
@@ -54,10 +56,44 @@ async def test_a_late_invariant_is_waited_for(built: World) -> None:
 
     def tell(event: Event) -> None:
         if isinstance(event, CheckWaiting):
-            built.accounts.remove("ctl2")
+            built.accounts.discard("ctl2")
 
     ended = await run(built, tell)
     assert (ended.outcome, ended.missing) == ("done", ())
+
+
+async def test_only_unmet_invariants_are_polled(built: World) -> None:
+    built.accounts.add("ctl2")
+    built.changes()
+    assert missing(await check(BLUEPRINT, built.nodes, 0.3)) == (TWICE,)
+    assert built.nodes["ctl1"].asked.count(STATE) == 1
+    assert built.nodes["ctl1"].asked.count(ACCOUNT) > 2
+
+
+async def test_a_problem_that_ended_during_the_full_check_is_not_reported(built: World) -> None:
+    booting = [Failed("not started yet")] * 2
+    built.nodes["ctl3"].script(STATE, lambda _: booting.pop() if booting else built.state("ctl3"))
+    reported = []
+    assert not missing(await check(BLUEPRINT, built.nodes, 5.0, lambda text, _: reported.append(text)))
+    assert reported == [CHECKING_AGAIN]
+
+
+async def test_a_new_failure_during_the_wait_is_found(built: World) -> None:
+    def progress(*_: object) -> None:
+        built.asleep.clear()
+        built.accounts.add("ctl2")
+
+    built.asleep.add("ctl3")
+    assert missing(await check(BLUEPRINT, built.nodes, 0.6, progress)) == (TWICE,)
+
+
+@pytest.mark.parametrize("paced", [False, True])
+async def test_a_node_that_returns_ends_the_wait(built: World, paced: bool) -> None:
+    def progress(*_: object) -> None:
+        built.nodes["ctl3"].unreachable = ""
+
+    built.nodes["ctl3"].unreachable = "no route to host"
+    assert not missing(await check(BLUEPRINT, built.nodes, 5.0, progress, paced=paced))
 
 
 async def test_an_empty_plan_checks_the_invariants_once(built: World) -> None:

@@ -6,15 +6,18 @@ import asyncio
 from collections.abc import Mapping, Set
 from contextlib import suppress
 
+from fournines.blueprint import drained
 from fournines.blueprint.predicate import Evaluation
 from fournines.blueprint.snapshot import Skipped, Snapshot
 from fournines.blueprint.steps import Meter
 from fournines.engine.compile import Blueprint
-from fournines.engine.observe import observe_twice
-from fournines.engine.verify import Checked, first_missing, verify
+from fournines.engine.observe import consulted, observe_twice
+from fournines.engine.verify import Checked, first_missing, missing, verify
 from fournines.engine.wait import Progress, metering, wait_until
 from fournines.errors import GateTimeout
 from fournines.nodes.node import Node
+
+CHECKING_AGAIN = "the unmet invariants now hold; checking all again"
 
 
 async def check(blueprint: Blueprint, nodes: Mapping[str, Node], within_s: float,
@@ -27,8 +30,12 @@ async def check(blueprint: Blueprint, nodes: Mapping[str, Node], within_s: float
     unmet invariant changes. The nodes in ``without`` are left out, and invariants that cannot do
     without them are left out. Raises ``Interrupted`` once ``stop`` is set. ``paced`` runs few probes at a
     time. With ``metered``, the time counts from the last progress of an invariant that does not hold.
+
+    A full check loads the nodes, and takes minutes while one boots. So after a failed one, only the unmet
+    invariants are polled and reported. Success always comes from a full check.
     """
     checked: tuple[Checked, ...] | None = None
+    unhealthy: Snapshot | None = None
     probed = {name: node for name, node in nodes.items() if name not in without}
     skipped = dict.fromkeys(without, Skipped("skipped"))
 
@@ -37,9 +44,23 @@ async def check(blueprint: Blueprint, nodes: Mapping[str, Node], within_s: float
         return tuple(item for item in results if not _unknown_without(item, without))
 
     async def poll() -> Evaluation:
-        nonlocal checked
-        # All probes at once can saturate a small node. Those that time out are then asked by themselves.
-        checked = evaluate(await observe_twice(probed, blueprint.probes, paced=paced))
+        nonlocal checked, unhealthy
+        if checked is None or unhealthy is None:
+            # All probes at once can saturate a small node. Those that time out are then asked by themselves.
+            snapshot = await observe_twice(probed, blueprint.probes, paced=paced)
+            checked = evaluate(snapshot)
+            if not missing(checked):
+                return first_missing(checked)
+            unhealthy = snapshot
+        unmet = [item.invariant.holds for item in checked if missing([item])]
+        # A drained node turns some invariants into warnings.
+        needed = {*consulted(unmet, "", nodes), *((node, drained.PROBE) for node in probed)}
+        unhealthy = unhealthy.merged(await observe_twice(probed, blueprint.probes, needed, paced=paced))
+        rechecked = evaluate(unhealthy)
+        if not missing(rechecked):
+            unhealthy = None
+            return Evaluation(False, CHECKING_AGAIN)
+        checked = rechecked
         return first_missing(checked)
 
     def meters() -> list[Meter]:
