@@ -146,3 +146,11 @@ async def test_heartbeats_are_read_from_the_service_tables(sql_server: Server) -
                             "cinder-scheduler on ctl1"}
     assert 60 <= found["neutron-l3-agent on net1"] <= 75
     assert 5 <= found["cinder-volume on store1@lvm"] <= 20
+
+
+def test_only_the_shared_queues_of_a_restarted_heat_engine_need_its_consumer() -> None:
+    engine = "ff6c6a62-be6c-4480-ab52-3f4bfa12c432"
+    own = (f"/ engine_worker.{engine}", f"/ heat-engine-listener.{engine}")
+    before = Work({"/ engine_worker": 3, **dict.fromkeys(own, 1)})
+    now = Work({"/ engine_worker": 2, **dict.fromkeys(own, 0)})
+    assert unresponsive(before, now, ()) == ("the queue / engine_worker has 2 of its 3 consumers",)

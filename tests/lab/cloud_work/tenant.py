@@ -10,6 +10,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
+from fournines.drills.analysis.evaluate import HEALTHY_AGAIN
 from lab.cloud import openstack
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane, Done
@@ -91,4 +92,5 @@ def job_verdicts(plane: ControlPlane, *drill: str,
     about_jobs = {question: verdict for question, verdict in verdicts.items() if question.startswith("jobs")}
     assert [verdict for verdict in about_jobs.values() if verdict["truth"] != "true"] == []
     assert [row for row in result["rows"] if row["acknowledged"] is not None and row["lost"] != 0] == []
+    assert verdicts[HEALTHY_AGAIN]["truth"] != "false"
     return verdicts

@@ -17,7 +17,7 @@ def test_no_load_balancer_or_stack_stays_in_progress(plane: ControlPlane) -> Non
 
     # The short pause makes sure that the fault interrupts jobs.
     verdicts = job_verdicts(plane, "power-off-vip-holder", "--watch=1m", "--job=stack", "--job=load-balancer",
-                            "--job-pause=1s")
+                            "--job-pause=1s", "--job-clients=2")
 
     assert LATER_SUCCEED in verdicts
     assert sql(plane, "SELECT id FROM octavia.load_balancer WHERE provisioning_status LIKE 'PENDING%'") == []

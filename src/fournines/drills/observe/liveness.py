@@ -11,6 +11,7 @@ The clients check for hung pooled connections themselves.
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass, replace
 
@@ -32,6 +33,8 @@ _CONSUMERS = (
     " io:put_chars(rabbit_json:encode("
     "maps:from_list([{Name(Q), Count(Q)} || Q <- rabbit_amqqueue:list(),"
     " not lists:keymember(<<\"x-expires\">>, 1, amqqueue:get_arguments(Q))]))).\n")
+# Heat's engines name two queues after an ID that is new at each start, and leave them behind.
+_QUEUE_OF_ONE_PROCESS = re.compile(r" (engine_worker|heat-engine-listener)\.[0-9a-f-]{36}$")
 _SESSIONS = ("SELECT COUNT(*) FROM information_schema.processlist"   # root and our daemons use the socket
              " WHERE host NOT IN ('', 'localhost') AND command NOT IN ('Daemon', 'Binlog Dump');")
 _SQL = Run(("mariadb", "--batch", "--skip-column-names"), stdin=_SESSIONS, timeout_s=6.0)
@@ -131,7 +134,8 @@ def _lost_consumers(before: Mapping[str, int], now: Mapping[str, int] | None) ->
     if now is None:
         return ("no broker reports its consumers",) if before else ()
     return tuple(f"the queue {queue} has {max(0, now[queue])} of its {count} consumers"
-                 for queue, count in before.items() if queue in now and now[queue] < count)
+                 for queue, count in before.items()
+                 if queue in now and now[queue] < count and not _QUEUE_OF_ONE_PROCESS.search(queue))
 
 
 def _stray_sessions(sessions: Mapping[str, int], writer: Collection[str]) -> Iterable[str]:
