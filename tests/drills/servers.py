@@ -16,7 +16,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from ports import free_port
+from loopback import free_port
 
 PASSWORD = "made-up"
 START_TIMEOUT_S = 90.0

@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 
 from fournines.layers.resource_agents import shipped
-from ports import free_port
+from loopback import free_port
 
 HERE = Path(__file__).parent
 AGENTS = ("keystone", "glance-api", "cinder-api", "neutron-server", "ceilometer-agent-central",

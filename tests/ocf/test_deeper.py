@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
+from loopback import free_port
 from ocf.conftest import Node, Services, SmallService
-from ports import free_port
 
 OK, GENERIC, PERM, INSTALLED, CONFIGURED = 0, 1, 4, 5, 6
 PASSWORD = "correct horse"

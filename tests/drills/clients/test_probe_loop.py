@@ -49,7 +49,7 @@ from fournines.drills.model.settings import (
 )
 from fournines.errors import DrillError
 from lab.conftest import command_lines
-from ports import free_port
+from loopback import free_port
 
 FAST = dict.fromkeys((SQL_STANDING, SQL_NEW, SQL_REGISTER, SQL_BANK, AMQP, KEYSTONE, GLANCE, TCP), 0.05)
 HOST = "127.0.0.1"

@@ -15,7 +15,7 @@ from typing import Any
 
 import httpx
 
-from ports import free_port
+from loopback import free_port
 
 PATIENCE_S = 300.0
 _ELEMENT = "element-6066-11e4-a52e-4f735466cecf"   # WebDriver's key for a reference to an element
