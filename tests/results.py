@@ -46,6 +46,8 @@ class Recorder:
             return
         outcomes = {phase.outcome for phase in self._phases}
         result = next(outcome for outcome in ("failed", "skipped", "passed") if outcome in outcomes)
+        if result == "passed" and all(phase.when != "call" for phase in self._phases):
+            return   # with --setup-only, the test itself has not run
         entry = {"result": result, "commit": self._commit,
                  "seconds": round(sum(phase.duration for phase in self._phases), 1)}
         if os.environ.get("KEEP_LAB"):

@@ -151,3 +151,10 @@ def test_no_lab_test_waits_for_a_message_that_the_source_does_not_have():
     awaited = {text for path in LAB.rglob("*.py") for text in awaited_phrases(ast.parse(path.read_bytes()))}
     assert {text for text in awaited if text not in source} <= of_other_programs | composed
     assert [*awaited_phrases(ast.parse("eventually(lambda: 'has gone' in log())"))] == ["has gone"]
+
+
+def test_a_test_that_was_only_set_up_is_not_recorded(tmp_path):
+    recorder = results.Recorder(tmp_path / "results.json", "abc")
+    for when in ("setup", "teardown"):
+        recorder.pytest_runtest_logreport(pytest.TestReport("test", ("", 0, ""), {}, "passed", None, when))
+    assert results.read(tmp_path / "results.json") == {}
