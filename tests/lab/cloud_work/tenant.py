@@ -17,7 +17,7 @@ from lab.controlplane import ControlPlane, Done
 
 NAME, PASSWORD = "worker", "made-up-password"
 CONTROLLERS = ("ctl1", "ctl2", "ctl3")
-PATIENCE_S, LONGEST_S = 600.0, 7200.0
+PATIENCE_S = 600.0
 # The jobs are the load. These clients of a drill would only take CPU time from them.
 SKIPPED_CLIENTS = tuple(word for path in ("server", "floating-ip", "volume", "transfer", "rpc", "images")
                         for word in ("--skip", path))
@@ -81,10 +81,10 @@ def during(*commands: str) -> tuple[str, ...]:
     return ("no-fault", "--during", " && ".join((search_path, *commands)))
 
 
-def job_verdicts(plane: ControlPlane, *drill: str,
+def job_verdicts(plane: ControlPlane, *drill: str, timeout_s: float = 3300.0,
                  skipped: tuple[str, ...] = SKIPPED_CLIENTS) -> dict[str, dict[str, str]]:
     """Run a drill with jobs. Returns the verdicts about them, all of which must be true."""
-    done = plane.run("drill", "run", *drill, plane.file, "--jobs", "--json", *skipped, timeout_s=LONGEST_S)
+    done = plane.run("drill", "run", *drill, plane.file, "--jobs", "--json", *skipped, timeout_s=timeout_s)
     assert done.out, done.err
     result = json.loads(done.out)
     verdicts = {verdict["question"]: verdict for verdict in result["verdicts"]}

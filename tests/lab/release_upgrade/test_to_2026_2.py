@@ -18,7 +18,7 @@ def test_the_instance_and_the_clients_live_through_the_upgrade(plane: ControlPla
     boot = in_guest(plane, address, BOOT_ID)
 
     job_verdicts(plane, *during("sed -i 's/^release: 2026.1/release: 2026.2/' cluster.yaml",
-                                "fournines upgrade --yes"), *SLOW_PACE)
+                                "fournines upgrade --yes"), *SLOW_PACE, timeout_s=7200)
 
     assert plane.run("repair", "--dry-run", "--older-than", "1m").code == 0
     assert in_guest(plane, address, BOOT_ID) == boot
