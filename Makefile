@@ -69,7 +69,7 @@ lab-image: $(DEV_STAMP)
 	@if $(HAVE_LAB); then nice -n 19 $(BIN)/fournines lab image examples/three-controllers.yaml; fi
 
 check: $(DEV_STAMP)
-	$(BIN)/ruff check .
+	$(BIN)/ruff check --no-cache .
 	$(BIN)/mypy
 	$(BIN)/lint-imports --no-cache
 

@@ -17,12 +17,11 @@ import commands
 import invariants
 import layout
 import monitoring
+import ports
 import services
 import timers
 import what_has_run
 from example import ROOT, Example, read_example
-
-import ports
 
 PAGES: Mapping[str, Callable[[Example], str]] = {
     "commands.md": lambda example: commands.page(),
