@@ -1,4 +1,4 @@
-"""``apply``, ``node drain`` and ``reboot`` fail no job. With ``-s``, each prints its drill."""
+"""Planned work fails no job. With ``-s``, each test prints its drill."""
 
 from __future__ import annotations
 
@@ -30,5 +30,6 @@ def test_the_drain_of_a_controller(plane: ControlPlane) -> None:
     fails_no_job(plane, "fournines node drain ctl2", "sleep 60", "fournines node resume ctl2")
 
 
+@pytest.mark.on_lab("cloud", area="cloud-reboot")
 def test_the_reboot_of_the_cloud(plane: ControlPlane) -> None:
     fails_no_job(plane, "fournines reboot --yes", pace=SLOW_PACE)
