@@ -301,6 +301,13 @@ def test_a_volume_that_is_being_created_does_not_stop_it(cloud, failed, code):
     assert run("upgrade", "--yes", "--stop-after-first") == code
 
 
+def test_a_failed_check_stops_it_even_with_the_exit_code_of_a_warning(cloud, capsys):
+    cells = ("| Upgrade Check Results |", "| Check: Drivers |\n| Result: Failure |")
+    cloud.check = {"rc": 1, "stdout": "\n+---+\n".join(("", *cells, "")), "stderr": ""}
+    assert run("upgrade", "--yes", "--stop-after-first") == 1
+    assert "Check: Drivers" in capsys.readouterr().err
+
+
 def test_a_warning_is_shown_without_the_checks_that_passed(cloud, capsys):
     cells = ("| Upgrade Check Results |", "| Check: Workers |\n| Result: Warning |\n| Details: Set them |",
              "| Check: Tags |\n| Result: Success |")
