@@ -144,6 +144,9 @@ def _impact(impacts: tuple[Impact, ...]) -> str:
 
 def _kind(field: Schema) -> str:
     """A setting's type in words."""
+    types = {choice.get("type") for choice in cast(list[Schema], field.get("anyOf", []))}
+    if {"boolean", "string"} <= types:
+        return "value"
     field = _not_null(field)
     match field:
         case {"const": value}:

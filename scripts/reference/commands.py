@@ -6,6 +6,7 @@ import inspect
 import re
 from collections.abc import Iterator
 from enum import StrEnum
+from typing import get_args, get_origin
 
 import markdown
 import typer
@@ -73,6 +74,8 @@ def _placeholder(item: TyperArgument | TyperOption) -> str:
 
 def _choices(item: TyperArgument | TyperOption) -> list[str]:
     kind = item.type_descriptor.annotation
+    if get_origin(kind) is list:   # an option that may be repeated
+        (kind,) = get_args(kind)
     return [each.value for each in kind] if isinstance(kind, type) and issubclass(kind, StrEnum) else []
 
 

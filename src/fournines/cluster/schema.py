@@ -289,7 +289,7 @@ CertificateEntry = Annotated[CertificateSection | None, BeforeValidator(
 
 
 class TlsSection(Section):
-    """Encrypt the cluster's traffic. {} encrypts all of it, with a CA that Fournines generates."""
+    """Encrypt the cluster's traffic. {} uses a generated CA. Storage and tunnels stay unencrypted."""
 
     public: Annotated[CertificateEntry, keys.CERTIFICATE] = Field(
         default=None, examples=[{"certificate": "certs/cloud.pem", "key": "certs/cloud.key"}],

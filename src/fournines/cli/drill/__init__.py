@@ -116,7 +116,7 @@ def run(name: Annotated[str, typer.Argument(metavar="NAME", help="A drill from `
         during: Annotated[str, typer.Option(
             "--during", metavar="COMMAND",
             help="Run this shell command here once the fault is injected. The fault stays until it ends, "
-                 "for at most 30 minutes, and it must succeed. See also the drill no-fault.")] = "",
+                 "for at most 30 minutes, and it must succeed. The drill no-fault has no such limit.")] = "",
         server: _Server = "", ssh_key: _SshKey = None, ssh_user: _SshUser = "", volume_device: _Device = "",
         image: _Image = "", flavor: _Flavor = "", skip: _Skip = None,
         jobs: Jobs = False, job: JobOption = None, settle: Settle = "",

@@ -23,9 +23,10 @@ class HostSpec:
     controllers and arbitrators take their time from the controllers. ``hosts`` are further entries for
     /etc/hosts, which Fournines replaces. ``mirror`` is the URL of a Debian mirror, which replaces Debian's
     archives in apt's sources. ``security_mirror`` does so for security updates, and ``mirror_components`` are
-    the components of both. ``proxy`` is the URL of an HTTP proxy for apt, and ``no_proxy`` are the hosts that
-    apt reaches without it. ``log_server`` gets every node's journal: tcp://HOST or tls://HOST for syslog, and
-    http://HOST or https://HOST for systemd-journal-remote, each with an optional port."""
+    the components of both. ``proxy`` is the URL of an HTTP proxy for apt and for public images, and
+    ``no_proxy`` are the hosts that are reached without it. ``log_server`` gets every node's journal:
+    tcp://HOST or tls://HOST for syslog, and http://HOST or https://HOST for systemd-journal-remote, each with
+    an optional port."""
 
     CHANGES = disruptive("host names, clocks and certificates are no longer kept up to date", case=REMOVED)
 
