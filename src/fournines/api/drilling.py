@@ -133,13 +133,13 @@ def select_random(opened: Opened, count: int, *, seed: int | None = None, watch_
     from fournines.drills.run.suites import at_random
 
     seed = _seed(seed)
-    on_notice(f"seed {seed}")
-    planned = at_random(count, seed, may_here(opened, via), opened.cluster,
-                        in_lab=is_lab(opened, via)).planned(seed)
+    suite = at_random(count, seed, may_here(opened, via), opened.cluster, in_lab=is_lab(opened, via))
+    on_notice(suite.summary)
+    planned = suite.planned(seed)
     if not planned:
         raise Refused("no drill can be done here",
                       hint="list what is allowed under drills: in the cluster file")
-    return Selection(f"{count} drills at random, seed {seed}", f"random-{seed}", _watched(planned, watch_s))
+    return Selection(suite.summary, f"random-{seed}", _watched(planned, watch_s))
 
 
 def try_report(folder: Path, on_notice: Notify) -> None:

@@ -112,7 +112,8 @@ def at_random(count: int, seed: int, can: Collection[Capability], cluster: Clust
                 and not drill.needs & BEYOND_A_LAB and not why_not_of(drill, cluster)
                 and (in_lab or not drill.needs_a_lab)]
     drawn = random.Random(seed).choices(possible, k=count) if possible else []  # noqa: S311 - no secret
-    return Suite("random", tuple(map(Item, drawn)), f"{count} drills at random, seed {seed}")
+    noun = "drill" if count == 1 else "drills"
+    return Suite("random", tuple(map(Item, drawn)), f"{count} {noun} at random, seed {seed}")
 
 
 def suite_of(word: str) -> Suite:
