@@ -6,6 +6,7 @@ import json
 import os
 import socket
 from datetime import datetime, timedelta
+from types import SimpleNamespace
 
 import pytest
 
@@ -17,7 +18,7 @@ from fournines.layers.api.services.work import cinder, nova
 from fournines.layers.api.tenant_work import facts, watchdog
 from fournines.layers.api.tenant_work.pauses import Idle
 from fournines.layers.compute.restore.domains import Domain
-from fournines.layers.node import crashes, rbd_watchers
+from fournines.layers.node import crashes, database_outages, rbd_watchers
 from fournines.layers.node.heartbeats import Heartbeats
 
 from .optional import cloud, content
@@ -97,6 +98,28 @@ def test_the_marker_of_an_earlier_boot_dates_a_power_loss(tmp_path, monkeypatch)
     watching = crashes.Crashes(("a.service",), marker)
     assert [crash.at for crash in watching.poll()] == [datetime(1970, 1, 1, 0, 1)]
     assert watching.poll() == []
+
+
+@pytest.mark.parametrize(("polls", "due_at_s"), [
+    ("+---+", [130]), ("+--+", []), ("+vvvvv+", []), ("+---vv+", [130]), ("+---+++-+", [170])])
+def test_an_outage_of_the_database_is_reported_once_after_a_grace_period(monkeypatch, polls, due_at_s):
+    """A poll every 10 s: the node's member works (+), only the VIP does (v), or neither (-)."""
+    now = SimpleNamespace(seconds=0, state="")
+    monkeypatch.setattr(database_outages, "time", SimpleNamespace(monotonic=lambda: now.seconds))
+    monkeypatch.setattr(database_outages, "greets", lambda address, port: now.state == "v")
+    outages, reported_at_s = database_outages.Outages("127.0.0.1", 3306), []
+    for number, state in enumerate(polls.ljust(30, "+")):
+        now.seconds, now.state = 10 * number, state
+        if outages.take_ended():
+            reported_at_s.append(now.seconds)
+        outages.observe(member_works=state == "+")
+    assert reported_at_s == due_at_s
+
+
+def test_an_accepted_connection_is_not_yet_a_database(monkeypatch):
+    monkeypatch.setattr(database_outages, "CONNECT_S", 0.05)
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        assert not database_outages.greets(*listener.getsockname())
 
 
 def test_the_rules_for_crashes_name_real_units_and_no_host(blueprint):

@@ -1,7 +1,7 @@
 """Send Cinder's own RPC messages on behalf of a controller that cannot.
 
-    cinder_work.py divert HOST                  keep backups away from HOST, until it takes them again
-    cinder_work.py cleanup HOST:RESOURCE...     have a live daemon clean up what a dead one had claimed
+    cinder_work.py divert HOST                       keep backups away from HOST, until it takes them again
+    cinder_work.py cleanup up|down HOST:RESOURCE...  have a live daemon clean up what HOST had claimed
 
 Cinder's schedulers never forget a backup host, and ignore that it is disabled. They do skip one that reports
 its back end as down, so ``divert`` reports that for HOST. A live cinder-backup corrects it within a minute.
@@ -133,12 +133,12 @@ def divert(cinder: Cinder, host: str) -> None:
         server.wait()
 
 
-def cleanup(cinder: Cinder, claims: list[str]) -> None:
-    """What ``POST /workers/cleanup`` sends. Cinder itself checks again that the service is down. It finds no
-    service by ``service_id``."""
+def cleanup(cinder: Cinder, claims: list[str], *, is_up: bool) -> None:
+    """What ``POST /workers/cleanup`` sends. Cinder itself checks again whether the service is up. It finds
+    no service by ``service_id``."""
     for claim in claims:
         host, _, resource = claim.partition(":")
-        request = cinder.objects.CleanupRequest(host=host, resource_id=resource, is_up=False)
+        request = cinder.objects.CleanupRequest(host=host, resource_id=resource, is_up=is_up)
         cinder.scheduler.work_cleanup(cinder.context, request)
 
 
@@ -147,4 +147,4 @@ if __name__ == "__main__":
     if command == "divert":
         divert(Cinder(), arguments[0])
     else:
-        cleanup(Cinder(), arguments)
+        cleanup(Cinder(), arguments[1:], is_up=arguments[0] == "up")

@@ -9,8 +9,11 @@ the resource keeps a state in which its owner can neither use nor delete it.
 
 A controller is dead once all its daemons have missed heartbeats that other daemons did record, and it does
 not answer a connection. A daemon that crashes and starts again cleans up what it had claimed, and the
-watchdog of its own node settles the rest. The watchdog uses this node's database member, so it does nothing
-without quorum. Every survivor runs it, and each change is conditional, so it does not matter who is first.
+watchdog of its own node settles the rest. That watchdog also settles what its daemons could not record during
+an outage of the database.
+
+The watchdog uses this node's database member, so it does nothing without quorum. Every survivor runs it, and
+each change is conditional, so it does not matter who is first.
 
 Installed as /usr/lib/fournines/work_watchdog.py. The services' descriptions give the queries and rules.
 """
@@ -33,6 +36,7 @@ import pymysql
 sys.path.append("/usr/lib/fournines/python")   # see shipped_library.py
 from fournines.layers.node import heat_stacks
 from fournines.layers.node.crashes import Crash, Crashes
+from fournines.layers.node.database_outages import Outages
 from fournines.layers.node.heartbeats import Heartbeats
 from fournines.layers.node.rbd_watchers import is_unused
 
@@ -40,7 +44,7 @@ POLL_S, CONNECT_S, COMMAND_S = 5.0, 3.0, 300.0
 FAILOVER = timedelta(seconds=60)   # after a last heartbeat, in which further work may be lost
 CLEANUP_AGAIN_S = 60.0
 ONE_RUN_S = 75.0   # the rules wait for up to a minute without a change
-CRASH_POLLS = 36   # three minutes with a database, for rules that wait for one another
+SETTLE_POLLS = 36   # three minutes with a database, for rules that wait for one another
 UNAVAILABLE_BACKUP_HOSTS = ("SELECT host FROM cinder.services WHERE deleted = 0"
                             " AND `binary` = 'cinder-backup'"
                             " AND (disabled = 1 OR updated_at < UTC_TIMESTAMP() - INTERVAL 30 SECOND)")
@@ -49,6 +53,8 @@ CLAIMED_BY_HOST = ("SELECT w.resource_id, s.host, v.host FROM cinder.workers w"
                    " LEFT JOIN cinder.volumes v ON v.id = w.resource_id"
                    " AND v.status IN ('creating', 'downloading')"
                    " WHERE SUBSTRING_INDEX(s.host, '@', 1) = %(host)s")
+CLAIMED_BEFORE = f"{CLAIMED_BY_HOST} AND w.updated_at <= %(until)s"
+CHANGED_BEFORE = "COALESCE(t.updated_at, t.created_at) <= %(until)s"
 
 
 @dataclass(frozen=True)
@@ -62,6 +68,9 @@ class Settings:
     """A port that the firewall opens between controllers."""
     database: dict[str, Any]
     """The arguments of ``pymysql.connect``."""
+    database_vip: str
+    """Where the daemons reach Galera. Empty for an active-passive database."""
+    database_port: int
     dead_s: int
     heartbeats: list[str]
     rules: list[dict[str, Any]]
@@ -100,6 +109,9 @@ class Watchdog:
         units = sorted({unit for rule in settings.rules for unit in rule["lost_with"]})
         self._crashes = Crashes(tuple(units), Path(settings.marker))
         self._polls_left: dict[Crash, int] = {}
+        self.outages = Outages(settings.database_vip, settings.database_port)
+        self._outage_ended: datetime | None = None
+        self._outage_polls_left = 0
         self._cleaned_at: dict[str, float] = {}
         self._logged: set[str] = set()
 
@@ -134,7 +146,8 @@ class Watchdog:
         settings = self._settings
         first_s = min((rule["after_s"] for rule in settings.rules), default=settings.dead_s)
         self._settle_crashes()
-        is_quiet = not self._polls_left
+        self._settle_outage()
+        is_quiet = not self._polls_left and not self._outage_polls_left
         if settings.divert_unit:
             self._divert_backups()
         for host, (silent_s, last_beat) in self.silences().items():
@@ -151,7 +164,7 @@ class Watchdog:
     def _settle_crashes(self) -> None:
         for crash in self._crashes.poll():
             print(f"{crash.what}: settling what was lost at {crash.at:%H:%M:%S} UTC", flush=True)
-            self._polls_left[crash] = CRASH_POLLS
+            self._polls_left[crash] = SETTLE_POLLS
         for crash in list(self._polls_left):
             for rule in self._settings.rules:
                 if set(rule["lost_with"]) & set(crash.units):
@@ -159,6 +172,20 @@ class Watchdog:
             self._polls_left[crash] -= 1
             if not self._polls_left[crash]:
                 del self._polls_left[crash]
+
+    def _settle_outage(self) -> None:
+        """Apply the rules for a dead controller to this one, for what has not moved since the outage."""
+        cause = "this node had no database"
+        if ended := self.outages.take_ended():
+            print(f"{cause} until {ended:%H:%M:%S} UTC: settling what has not moved since", flush=True)
+            self._outage_ended, self._outage_polls_left = ended, SETTLE_POLLS
+        if not self._outage_polls_left:
+            return
+        arguments = {"host": self._settings.node, "until": self._outage_ended}
+        self._clean_up_in_cinder(CLAIMED_BEFORE, arguments, cause, "up")
+        for rule in self._settings.rules:
+            self._apply({**rule, "condition": f"{rule['condition']} AND {CHANGED_BEFORE}"}, arguments, cause)
+        self._outage_polls_left -= 1
 
     def _divert_backups(self) -> None:
         """The unit is harmless for a live host, and ends by itself once that takes backups again."""
@@ -170,12 +197,12 @@ class Watchdog:
 
     def settle(self, host: str, silent_s: int, last_beat: datetime) -> None:
         """Apply the rules that are due."""
-        arguments = {"host": host, "until": last_beat + FAILOVER}
-        if self._settings.cinder_cleanup and silent_s >= self._settings.dead_s:
-            self._clean_up_in_cinder(host)
+        arguments, cause = {"host": host, "until": last_beat + FAILOVER}, f"{host} is dead"
+        if silent_s >= self._settings.dead_s:
+            self._clean_up_in_cinder(CLAIMED_BY_HOST, arguments, cause, "down")
         for rule in self._settings.rules:
             if silent_s >= rule["after_s"]:
-                self._apply(rule, arguments, f"{host} is dead")
+                self._apply(rule, arguments, cause)
 
     def _apply(self, rule: dict[str, Any], arguments: dict[str, Any], cause: str) -> None:
         table, key, condition = rule["table"], rule["key"], rule["condition"]
@@ -194,17 +221,20 @@ class Watchdog:
         self.log_once(f"volume {volume} may still be open in Ceph, so it is left alone for now")
         return False
 
-    def _clean_up_in_cinder(self, host: str) -> None:
-        if time.monotonic() < self._cleaned_at.get(host, -CLEANUP_AGAIN_S) + CLEANUP_AGAIN_S:
+    def _clean_up_in_cinder(self, select: str, arguments: dict[str, Any], cause: str, state: str) -> None:
+        """``state`` is the one that Cinder must list for the host's daemon: up or down."""
+        host = arguments["host"]
+        is_recent = time.monotonic() < self._cleaned_at.get(host, -CLEANUP_AGAIN_S) + CLEANUP_AGAIN_S
+        if is_recent or not self._settings.cinder_cleanup:
             return
-        rows = self.query(CLAIMED_BY_HOST, {"host": host})
+        rows = self.query(select, arguments)
         claims = [f"{service}:{resource}" for resource, service, place in rows
                   if self._is_fenced(resource, place)]
         if claims:
             self._cleaned_at[host] = time.monotonic()
             for claim in claims:
-                print(f"{host} is dead: Cinder cleans up {claim.partition(':')[2]}", flush=True)
-            self.run((*self._settings.cinder_cleanup, *claims))
+                print(f"{cause}: Cinder cleans up {claim.partition(':')[2]}", flush=True)
+            self.run((*self._settings.cinder_cleanup, state, *claims))
 
     def run(self, argv: Sequence[str]) -> None:
         """Run a command, and log if it fails."""
@@ -239,6 +269,9 @@ def main(settings: str, host: str = "") -> None:
             watchdog.poll()
         except pymysql.MySQLError as error:
             watchdog.log_once(f"cannot use this node's database: {error}")
+            watchdog.outages.observe(member_works=False)
+        else:
+            watchdog.outages.observe(member_works=True)
         time.sleep(POLL_S)
 
 

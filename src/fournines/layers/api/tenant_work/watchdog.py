@@ -20,6 +20,7 @@ from fournines.layers.api.services import chosen
 from fournines.layers.api.services.variants import cinder_backends
 from fournines.layers.api.services.work import cinder
 from fournines.layers.api.services.work.description import DEAD_S
+from fournines.layers.api.settings import SQL_PORT
 from fournines.layers.layer import Site
 from fournines.layers.retired_units import retire
 from fournines.layers.shipped_library import library, script
@@ -29,7 +30,7 @@ SETTINGS = "/etc/fournines/work-watchdog.json"
 DIVERT_UNIT, CINDER_SCRIPT = "fournines-divert-backups@{}.service", "/usr/lib/fournines/cinder_work.py"
 RUNS = "api.work_watchdog"
 _FORMER_UNIT = "fournines-stack-guard.service"
-_MODULES = ("crashes", "heartbeats", "heat_stacks", "rbd_watchers")
+_MODULES = ("crashes", "database_outages", "heartbeats", "heat_stacks", "rbd_watchers")
 _STATE = "fournines-work-watchdog"
 _MARKER = f"/var/lib/{_STATE}/running"
 _SOCKET = "/run/mysqld/mysqld.sock"
@@ -67,11 +68,14 @@ def _settings(site: Site, node: Node) -> dict[str, object]:
     """The fields of the script's ``Settings``."""
     cluster, services = site.cluster, chosen(site.cluster)
     has_cinder = _has_cinder_work(cluster)
+    is_active_passive = oslo.one_address(cluster, "database") is not None
     return {
         "node": node.name,
         "controllers": {controller.name: str(controller.management) for controller in cluster.controllers},
         "port": agent_check.PORT,
         "database": {"unix_socket": _SOCKET, "user": "root"},
+        "database_vip": "" if is_active_passive else str(cluster.service_vip.address),
+        "database_port": SQL_PORT,
         "dead_s": DEAD_S,
         "heartbeats": [service.work.heartbeats for service in services if service.work.heartbeats],
         "rules": [asdict(rule) for service in services for rule in service.work.rules],
@@ -80,7 +84,7 @@ def _settings(site: Site, node: Node) -> dict[str, object]:
                           if has_cinder else (),
         "divert_unit": DIVERT_UNIT if runs_unit(cluster, cinder.BACKUP_UNIT) else "",
         # Only the node that has an active-passive database can read it.
-        "diverters": (node.name,) if oslo.one_address(cluster, "database") else site.controllers,
+        "diverters": (node.name,) if is_active_passive else site.controllers,
         "has_heat": any(service.name == "heat" for service in services),
         "marker": _MARKER,
     }
