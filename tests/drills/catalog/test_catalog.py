@@ -239,6 +239,7 @@ def test_a_missing_network_is_refused() -> None:
     single = replace(CLUSTER, networks={"management": CLUSTER.networks["management"]})
     with pytest.raises(Refused, match="no network replication"):
         injection(DRILLS["cut-replication-of-writer"].fault, single, "ctl1")
+    assert "needs the network replication" in why_not_of(DRILLS["cut-replication-of-writer"], single)
     cut = DRILLS["cut-management-of-vip-holder"]   # its only network
     assert not predicted(derive(single).chains, cut.chain, lower_holds=True)
 

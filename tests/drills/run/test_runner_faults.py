@@ -189,7 +189,7 @@ async def test_a_gap_is_compared_with_its_prediction(env: Environment, unit: Uni
 async def test_a_missing_layer_is_refused(env: Environment, tmp_path: Path) -> None:
     with pytest.raises(Refused, match="the layer cache, which the cluster does not have"):
         await run(DRILLS["kill-memcached-in-use"], env, tmp_path)
-    with pytest.raises(Refused, match="no network replication"):
+    with pytest.raises(Refused, match="needs the network replication"):
         await run(replace(CUT, fault=replace(CUT.fault, networks=("replication",))), env, tmp_path)
 
 

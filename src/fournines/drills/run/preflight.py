@@ -54,6 +54,9 @@ def why_not_of(drill: Drill, cluster: Cluster) -> str:
     missing = [layer for layer in (drill.layer, drill.then_layer) if layer and layer not in cluster.layers]
     if missing:
         return f"needs the layer {' and '.join(missing)}, which the cluster does not have"
+    networks = {name for fault in drill.faults for name in fault.networks}
+    if missing := sorted(networks - set(cluster.networks)):
+        return f"needs the network {' and '.join(missing)}, which the cluster does not have"
     if drill.pattern and cluster.pattern(drill.layer) != drill.pattern:
         return f"needs an {drill.pattern} {drill.layer} layer"
     if drill.service and drill.service not in _services(cluster):
