@@ -37,12 +37,26 @@ def test_work_whose_end_could_not_be_recorded_is_settled(plane: ControlPlane) ->
 
         machine = plane.lab.machine("ctl1")
         machine.cut("management")
-        time.sleep(SHORTEST_S + 10)
+        time.sleep(SHORTEST_S + 20)
         machine.heal("management")
 
         await_log(plane, "ctl1", f"this node had no database: backup {backup}")
         tenant.wait_for("volume", ["error_restoring"])
         assert tenant.statuses("volume backup") == ["available"]
+
+
+def test_a_deletion_that_was_lost_without_a_crash_is_resumed(plane: ControlPlane) -> None:
+    """The rows are those that cinder-volume leaves if it cannot take its lock."""
+    with member(plane) as tenant:
+        lost, _ = (tenant.create("volume create --size 1 lost") for _ in range(2))
+        tenant.wait_for("volume", ["available"] * 2)
+
+        sql(plane, f"""USE cinder;
+            UPDATE volumes SET status = 'deleting', updated_at = UTC_TIMESTAMP() WHERE id = '{lost}';
+            INSERT INTO workers (updated_at, deleted, resource_type, resource_id, status)
+                VALUES (UTC_TIMESTAMP(6), 0, 'Volume', '{lost}', 'deleting')""")
+
+        tenant.wait_for("volume", ["available"])
 
 
 def test_work_that_no_daemon_had_claimed_is_settled(plane: ControlPlane) -> None:

@@ -73,7 +73,8 @@ class Scripted(work_watchdog.Watchdog):
 def test_a_controller_is_dead_only_if_all_its_daemons_are_silent_and_it_does_not_answer(
         blueprint, monkeypatch, tmp_path, alive, answers, is_dead):
     given = json.loads(content(blueprint, "ctl1", watchdog.SETTINGS))
-    given |= {"heartbeats": ["one"], "divert_unit": "", "has_heat": False, "marker": str(tmp_path / "m")}
+    given |= {"heartbeats": ["one"], "divert_unit": "", "has_heat": False, "cinder_work": [],
+              "marker": str(tmp_path / "m")}
     monkeypatch.setattr(crashes, "restart_counts", lambda units: {})
     settings = work_watchdog.Settings(**given)
     monkeypatch.setattr(work_watchdog, "answers", lambda address, port: answers)
@@ -81,6 +82,17 @@ def test_a_controller_is_dead_only_if_all_its_daemons_are_silent_and_it_does_not
     for _ in range(12):
         watching.poll()
     assert set(watching.settled) == ({("ctl2", START)} if is_dead else set())
+
+
+def test_a_deletion_is_resumed_when_two_checks_find_it_unclaimed(blueprint, tmp_path):
+    given = json.loads(content(blueprint, "ctl1", watchdog.SETTINGS)) | {"marker": str(tmp_path / "m")}
+    watching, resumed = work_watchdog.Watchdog(work_watchdog.Settings(**given)), []
+    checks = iter([[("lost",), ("quick",)], [("lost",), ("late",)], [("lost",), ("late",)], [("lost",)]])
+    watching.query = lambda sql: next(checks)
+    watching.run = lambda argv: resumed.append(argv[len(given["cinder_work"]):])
+    for _ in range(4):
+        watching.resume_deletions()
+    assert resumed == [("resume", "lost"), ("resume", "late"), ("resume", "lost")]
 
 
 def test_a_crash_counts_but_neither_an_operator_s_restart_nor_a_crash_loop(tmp_path, monkeypatch):

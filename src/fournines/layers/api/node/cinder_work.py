@@ -2,6 +2,7 @@
 
     cinder_work.py divert HOST                       keep backups away from HOST, until it takes them again
     cinder_work.py cleanup up|down HOST:RESOURCE...  have a live daemon clean up what HOST had claimed
+    cinder_work.py resume VOLUME...                  have a daemon take up deletions that none has claimed
 
 Cinder's schedulers never forget a backup host, and ignore that it is disabled. They do skip one that reports
 its back end as down, so ``divert`` reports that for HOST. A live cinder-backup corrects it within a minute.
@@ -42,6 +43,8 @@ class Cinder:
         self.rpc.init(conf)
         self.context = importlib.import_module("cinder.context").get_admin_context()
         self.scheduler = importlib.import_module("cinder.scheduler.rpcapi").SchedulerAPI()
+        self.volumes = importlib.import_module("cinder.volume.rpcapi").VolumeAPI()
+        self.db: Any = importlib.import_module("cinder.db")
         self.backups = importlib.import_module("cinder.backup.rpcapi").BackupAPI()
 
     def backup_services(self) -> dict[str, Any]:
@@ -142,9 +145,23 @@ def cleanup(cinder: Cinder, claims: list[str], *, is_up: bool) -> None:
         cinder.scheduler.work_cleanup(cinder.context, request)
 
 
+def resume(cinder: Cinder, volume_ids: list[str]) -> None:
+    """Send a cleanup request to each volume's back end. It queues behind the owner's request, and ``until``
+    voids it once a daemon has claimed the volume. So it does nothing if the daemons are merely slow."""
+    for volume in cinder.objects.VolumeList.get_all(cinder.context, filters={"id": volume_ids}):
+        for worker in cinder.db.worker_get_all(cinder.context, resource_id=volume.id, status="deleting"):
+            if worker.service_id is None:
+                request = cinder.objects.CleanupRequest(
+                    host=volume.host, cluster_name=volume.cluster_name, resource_id=volume.id,
+                    until=worker.updated_at + timedelta(seconds=1))   # RPC drops the fraction
+                cinder.volumes.do_cleanup(cinder.context, request)
+
+
 if __name__ == "__main__":
     command, *arguments = sys.argv[1:]
     if command == "divert":
         divert(Cinder(), arguments[0])
+    elif command == "resume":
+        resume(Cinder(), arguments)
     else:
         cleanup(Cinder(), arguments[1:], is_up=arguments[0] == "up")

@@ -10,7 +10,7 @@ the resource keeps a state in which its owner can neither use nor delete it.
 A controller is dead once all its daemons have missed heartbeats that other daemons did record, and it does
 not answer a connection. A daemon that crashes and starts again cleans up what it had claimed, and the
 watchdog of its own node settles the rest. That watchdog also settles what its daemons could not record during
-an outage of the database.
+an outage of the database. A deletion of a volume that no daemon claims is resumed at any time.
 
 The watchdog uses this node's database member, so it does nothing without quorum. Every survivor runs it, and
 each change is conditional, so it does not matter who is first.
@@ -54,6 +54,14 @@ CLAIMED_BY_HOST = ("SELECT w.resource_id, s.host, v.host FROM cinder.workers w"
                    " AND v.status IN ('creating', 'downloading')"
                    " WHERE SUBSTRING_INDEX(s.host, '@', 1) = %(host)s")
 CLAIMED_BEFORE = f"{CLAIMED_BY_HOST} AND w.updated_at <= %(until)s"
+DELETION_POLLS = 6   # between two checks for unclaimed deletions
+UNCLAIMED_DELETIONS = ("SELECT v.id FROM cinder.workers w JOIN cinder.volumes v ON v.id = w.resource_id"
+                       " WHERE w.service_id IS NULL AND w.status = 'deleting' AND v.status = 'deleting'"
+                       " AND EXISTS (SELECT 1 FROM cinder.services s"
+                       " WHERE s.updated_at > UTC_TIMESTAMP() - INTERVAL 30 SECOND"
+                       " AND COALESCE(s.cluster_name, s.host)"
+                       " = SUBSTRING_INDEX(COALESCE(v.cluster_name, v.host), '#', 1))"
+                       " ORDER BY w.updated_at LIMIT 20")
 CHANGED_BEFORE = "COALESCE(t.updated_at, t.created_at) <= %(until)s"
 
 
@@ -77,8 +85,8 @@ class Settings:
     """The fields of each ``description.Rule``."""
     rbd: dict[str, list[str]]
     """For each of Cinder's back ends in Ceph, the start of an rbd command for its pool."""
-    cinder_cleanup: list[str]
-    """The command that has Cinder clean up resources. Empty without Cinder."""
+    cinder_work: list[str]
+    """The command that runs cinder_work.py. Empty without Cinder."""
     divert_unit: str
     """The template of the unit that keeps backups away from a host. Empty without backups."""
     diverters: list[str]
@@ -113,6 +121,8 @@ class Watchdog:
         self._outage_ended: datetime | None = None
         self._outage_polls_left = 0
         self._cleaned_at: dict[str, float] = {}
+        self._polls = 0
+        self._unclaimed: set[str] = set()
         self._logged: set[str] = set()
 
     def query(self, sql: str, arguments: dict[str, Any] | None = None) -> Sequence[tuple[Any, ...]]:
@@ -158,8 +168,22 @@ class Watchdog:
                 self.settle(host, silent_s, last_beat)
         if settings.has_heat:
             heat_stacks.fail_abandoned({**settings.database, "database": "heat"}, self._engines)
+        self._polls += 1
+        if settings.cinder_work and self._polls % DELETION_POLLS == 0:
+            self.resume_deletions()
         if is_quiet:
             self._logged.clear()
+
+    def resume_deletions(self) -> None:
+        """Act on those that the last check saw too. cinder-volume takes a lock before it claims a deletion,
+        so one error of its connection to etcd loses the request."""
+        unclaimed = {volume for (volume,) in self.query(UNCLAIMED_DELETIONS)}
+        overdue = sorted(unclaimed & self._unclaimed)
+        self._unclaimed = unclaimed.difference(overdue)
+        for volume in overdue:
+            print(f"no daemon has claimed the deletion of volume {volume}: Cinder resumes it", flush=True)
+        if overdue:
+            self.run((*self._settings.cinder_work, "resume", *overdue))
 
     def _settle_crashes(self) -> None:
         for crash in self._crashes.poll():
@@ -225,7 +249,7 @@ class Watchdog:
         """``state`` is the one that Cinder must list for the host's daemon: up or down."""
         host = arguments["host"]
         is_recent = time.monotonic() < self._cleaned_at.get(host, -CLEANUP_AGAIN_S) + CLEANUP_AGAIN_S
-        if is_recent or not self._settings.cinder_cleanup:
+        if is_recent or not self._settings.cinder_work:
             return
         rows = self.query(select, arguments)
         claims = [f"{service}:{resource}" for resource, service, place in rows
@@ -234,7 +258,7 @@ class Watchdog:
             self._cleaned_at[host] = time.monotonic()
             for claim in claims:
                 print(f"{cause}: Cinder cleans up {claim.partition(':')[2]}", flush=True)
-            self.run((*self._settings.cinder_cleanup, state, *claims))
+            self.run((*self._settings.cinder_work, "cleanup", state, *claims))
 
     def run(self, argv: Sequence[str]) -> None:
         """Run a command, and log if it fails."""

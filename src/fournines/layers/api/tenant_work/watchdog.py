@@ -80,8 +80,7 @@ def _settings(site: Site, node: Node) -> dict[str, object]:
         "heartbeats": [service.work.heartbeats for service in services if service.work.heartbeats],
         "rules": [asdict(rule) for service in services for rule in service.work.rules],
         "rbd": rbd_commands(cluster) if has_cinder else {},
-        "cinder_cleanup": ("runuser", "-u", "cinder", "--", *_cinder_command(site, "cleanup"))
-                          if has_cinder else (),
+        "cinder_work": ("runuser", "-u", "cinder", "--", *_cinder_command(site)) if has_cinder else (),
         "divert_unit": DIVERT_UNIT if runs_unit(cluster, cinder.BACKUP_UNIT) else "",
         # Only the node that has an active-passive database can read it.
         "diverters": (node.name,) if is_active_passive else site.controllers,
