@@ -1,8 +1,8 @@
 """Decides which tests ``make test`` runs, and to which area of ``make test-long`` the others belong.
 
 A lab test is long unless it is marked ``quick``. A test without a lab is quick unless it is marked ``long``
-or is in ``REAL_TIME``. Tests of the lab ``controllers`` and of ``machines`` run on every release, or on those
-that ``only_on`` names, and are quick on the default release only.
+or is in ``REAL_TIME``. Tests of the labs in ``BY_RELEASE`` and of ``machines`` run on every release, or on
+those that ``only_on`` names, and are quick on the default release only.
 """
 
 from __future__ import annotations

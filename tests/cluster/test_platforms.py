@@ -71,5 +71,5 @@ def test_the_network_controller_group_is_refused_on_debian_13(tmp_path: Path) ->
 
 
 @pytest.mark.parametrize("example", ["three-node-shared-disk", "two-node-arbitrator"])
-def test_shared_disks_and_arbitrators_are_accepted_on_debian_13(tmp_path: Path, example: str) -> None:
-    assert load(written(tmp_path, "2025.1", example), SPECS).distro == "debian13"
+def test_shared_disks_and_arbitrators_are_accepted_on_debian_12(tmp_path: Path, example: str) -> None:
+    assert load(written(tmp_path, "zed", example), SPECS).distro == "debian12"

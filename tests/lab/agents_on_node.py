@@ -75,7 +75,7 @@ def given(plane: ControlPlane, agent: str) -> dict[str, str]:
 
 
 @contextmanager
-def disabled_at_boot(plane: ControlPlane, node: str) -> Iterator[None]:
+def in_maintenance(plane: ControlPlane, node: str) -> Iterator[None]:
     """Suspend Pacemaker's management, and re-probe all resources afterwards."""
     on(plane.lab, node, "crm_attribute", "--name", "maintenance-mode", "--update", "true")
     try:

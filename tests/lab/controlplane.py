@@ -121,6 +121,17 @@ class ControlPlane:
                     found.append(name)
         return found
 
+    def holders(self, singleton: str) -> list[str]:
+        """The nodes that have it, according to ``status``."""
+        seats = self.run("status", "--json").data["seats"]
+        (nodes,) = (seat["holders"] for seat in seats if seat["name"] == singleton)
+        return nodes
+
+    def holder(self, singleton: str) -> str:
+        nodes = self.holders(singleton)
+        assert len(nodes) == 1, f"{singleton} is on {nodes}"
+        return nodes[0]
+
     def change(self, old: str, new: str) -> None:
         """Edit the cluster file."""
         text = self.file.read_text()

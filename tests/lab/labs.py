@@ -55,6 +55,14 @@ def _cloud(release: str) -> Recipe:
                   later=with_services("swift", "designate", "horizon", "gnocchi", "ceilometer"))
 
 
+def _groups(release: str) -> Recipe:
+    changes = {"cluster: active-passive": "cluster: groups", "recover_within: 20s": "recover_within: 30s",
+               "    services: [keystone": "    workers: 1\n    services: [keystone"}
+    if release == "zed":
+        return Recipe(EXAMPLES / "three-node-active-passive-zed.yaml", changes)
+    return Recipe(_ACTIVE_PASSIVE, {**changes, **on_release(release)})
+
+
 def _install_older_haproxy(lab: Lab) -> None:
     with tempfile.TemporaryDirectory() as folder:
         archive = Archive(Path(folder), "trixie")
@@ -85,7 +93,7 @@ def _only_membership() -> dict[str, str]:
             "{backend_clients: [192.168.42.254]}": "{}"}
 
 
-_CLOUD, _ACTIVE_PASSIVE = EXAMPLES / "cloud.yaml", EXAMPLES / "three-node-active-passive-zed.yaml"
+_CLOUD, _ACTIVE_PASSIVE = EXAMPLES / "cloud.yaml", EXAMPLES / "three-node-active-passive.yaml"
 
 VIRTUAL_COMPUTE = {
     "[controller, storage]": "[controller, storage, gateway]", "[storage]": "[storage, compute]",
@@ -110,7 +118,7 @@ layers:
 """}
 """The changes that make the lab virtual-machine a small cloud on KVM."""
 
-BY_RELEASE: Mapping[str, Callable[[str], Recipe]] = {"controllers": _controllers}
+BY_RELEASE: Mapping[str, Callable[[str], Recipe]] = {"controllers": _controllers, "groups": _groups}
 """The labs whose tests run once for each of ``RELEASES``."""
 
 LABS: Mapping[str, Recipe] = {
@@ -138,10 +146,8 @@ LABS: Mapping[str, Recipe] = {
     # The next two have a longer recovery target than their example, because the lab host is busy.
     "pacemaker": Recipe(_ACTIVE_PASSIVE, {"cluster: active-passive": "cluster: actpass", **_only_membership(),
                                           "recover_within: 20s": "recover_within: 30s"}),
-    "groups": Recipe(_ACTIVE_PASSIVE, {"cluster: active-passive": "cluster: groups",
-                                       "recover_within: 20s": "recover_within: 30s",
-                                       "    services: [keystone": "    workers: 1\n    services: [keystone"}),
-    "drbd": Recipe(EXAMPLES / "guide-two-node-zed.yaml",
+    "groups": _groups(RELEASES[0]),
+    "drbd": Recipe(EXAMPLES / "guide-two-node.yaml",
                    {"cluster: guide": "cluster: test-guide",
                     "vip: mysql,": "vip: mysql, existing_data: node1,"}, _create_databases),
     "san": Recipe(EXAMPLES / "three-node-shared-disk.yaml", {"cluster: shared-disk": "cluster: test-san"},

@@ -97,13 +97,13 @@ def test_the_holder_of_the_vip_loses_power(plane: ControlPlane) -> None:
 def test_nothing_is_taken_over_while_the_bmc_is_unreachable(plane: ControlPlane) -> None:
     """The cluster blocks and reports it, instead of risking two active nodes."""
     lab, (lost,) = plane.lab, holders(plane)
-    (vrrp_quorum, *_) = [name for name in NODES if name != lost]
+    (survivor, *_) = [name for name in NODES if name != lost]
     lab.bmc.stop()
     try:
         lab.machine(lost).power_off()
-        eventually(lambda: "UNCLEAN" in on(lab, vrrp_quorum, "crm_mon", "--one-shot"), f"{lost} is missed")
+        eventually(lambda: "UNCLEAN" in on(lab, survivor, "crm_mon", "--one-shot"), f"{lost} is missed")
         eventually(lambda: any(f"reboot of {lost}" in line and "last failed" in line for line in
-                               on(lab, vrrp_quorum, "crm_mon", "--one-shot").splitlines()),
+                               on(lab, survivor, "crm_mon", "--one-shot").splitlines()),
                    "an attempt to fence has failed")
         assert holders(plane) == []
         verified = plane.run("verify")
@@ -113,9 +113,9 @@ def test_nothing_is_taken_over_while_the_bmc_is_unreachable(plane: ControlPlane)
         lab.bmc.start()
     eventually(lambda: len(holders(plane)) == 1, "fencing succeeded, and one node has the VIP")
     # A cleanup waits a minute for every member's reply, including one that is still joining.
-    eventually(lambda: f"Online: [ {' '.join(NODES)} ]" in on(lab, vrrp_quorum, "crm_mon", "--one-shot"),
+    eventually(lambda: f"Online: [ {' '.join(NODES)} ]" in on(lab, survivor, "crm_mon", "--one-shot"),
                f"{lost} is back")
-    on(lab, vrrp_quorum, "crm_resource", "--cleanup")   # monitors of devices may have failed meanwhile
+    on(lab, survivor, "crm_resource", "--cleanup")   # monitors of devices may have failed meanwhile
     plane.wait_healthy()
 
 

@@ -16,6 +16,7 @@ import pytest
 
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane, one_at_a_time
+from lab.test_replacing_pacemaker import started
 
 EXAMPLE = Path(__file__).resolve().parents[2] / "examples" / "two-node-arbitrator.yaml"
 MEMBERS, ARBITRATOR = ("node1", "node2"), "arbiter"
@@ -190,6 +191,20 @@ def test_a_watchdog_is_refused_where_there_is_none(plane: ControlPlane) -> None:
     applied = plane.run("apply")
     assert applied.code == 0, applied.out + applied.err
     plane.wait_healthy()
+
+
+def test_a_member_and_the_arbitrator_are_replaced(plane: ControlPlane) -> None:
+    """This example serves nothing that clients could use."""
+    corosync = started(plane, "node2")
+    for node, old, new in (("node1", "42.81,", "42.81,"), ("arbiter", "42.83,", "42.50,")):
+        plane.change(old, new)
+        assert plane.run("lab", "reinstall", node).code == 0
+        replaced = plane.run("node", "replace", node, "--yes")
+        assert replaced.code == 0, replaced.out + replaced.err
+
+    plane.wait_healthy()
+    assert started(plane, "node2") == corosync
+    plane.assert_no_plan()
 
 
 def test_an_arbitrator_is_removed_only_while_its_vote_is_not_needed(plane: ControlPlane) -> None:

@@ -96,19 +96,14 @@ def test_a_drained_compute_hands_over_its_running_instance(plane: ControlPlane, 
 
 
 def test_a_drained_gateway_hands_over_its_router(plane: ControlPlane, address: str) -> None:
-    def gateway() -> str:
-        singletons = plane.run("status", plane.file, "--json").data["seats"]
-        return next(singleton["holders"][0]
-                    for singleton in singletons if singleton["name"] == "active gateway")
-
     def noout() -> list[str]:
         osds = json.loads(on(plane.lab, "ctl1", "ceph", "osd", "dump", "--format", "json"))
         return [*osds["crush_node_flags"]]
 
-    node = gateway()
+    node = plane.holders("active gateway")[0]
     drained = plane.run("node", "drain", node, plane.file)
     assert drained.code == 0, drained.out + drained.err
-    assert (gateway() != node, noout()) == (True, [node])
+    assert (plane.holders("active gateway")[0] != node, noout()) == (True, [node])
     in_guest(plane, address, "true")
     resumed = plane.run("node", "resume", node, plane.file)
     assert resumed.code == 0, resumed.out + resumed.err

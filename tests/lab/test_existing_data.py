@@ -13,7 +13,7 @@ from lab.controlplane import ControlPlane
 
 CLUSTER = """\
 cluster: {name}
-release: zed
+release: 2026.1
 recovery: {{recover_within: 30s}}
 networks: {{management: {{cidr: 192.168.42.0/24}}}}
 nodes:

@@ -5,23 +5,20 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterator
-from pathlib import Path
 
 import pytest
 
-from fournines.distros.debian12 import DISTRIBUTION as DEBIAN12
-from fournines.errors import CommandFailed
 from fournines.lab.bmc.behaviour import NORMAL
-from fournines.lab.image.bare import REPOSITORY
-from fournines.lab.process import run
-from lab.conftest import TIMEOUT_S, eventually, on
+from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane
 from lab.labs import LABS
-from lab.test_guide_two_node import ADDRESSES, FAILOVER_S, NODES, SINGLETONS, devices, holder, loads
+from lab.package_updates import Archive, offer
+from lab.test_guide_two_node import ADDRESSES, FAILOVER_S, NODES, SINGLETONS, devices, loads
 
 # aio-pika leaks this when a connection attempt fails.
 pytestmark = [pytest.mark.filterwarnings(
     "ignore:coroutine 'Connection.close' was never awaited:RuntimeWarning")]
+PACKAGES = ("fence-agents-ipmilan", "ipmitool")
 FENCING = """
     fencing:
       - agent: fence_ipmilan
@@ -29,26 +26,14 @@ FENCING = """
         nodes: {node1: {ipport: 623}, node2: {ipport: 624}}
         secrets: {password: bmc}
    """
-# A bare node would need many minutes to install everything under User-Mode Linux.
-WITHOUT_IPMITOOL = (f'mkdir -p {REPOSITORY}; cd {REPOSITORY}; base64 -d | tar x; dpkg --purge ipmitool; '
-                    'rm -f /etc/apt/sources.list.d/*; '
-                    f'echo "deb [trusted=yes] file:{REPOSITORY} ./" >/etc/apt/sources.list')
-
-
-def repository_of_ipmitool(folder: Path) -> str:
-    """An apt repository with the nodes' ipmitool, as a tar archive in base64."""
-    try:
-        run(["env", f"--chdir={folder}", "apt-get", "download", f"ipmitool/{DEBIAN12.codename}"])
-    except CommandFailed as failed:
-        pytest.skip(f"this host's apt has no ipmitool of {DEBIAN12.title}: {failed.tail}")
-    return run(["env", f"--chdir={folder}", "sh", "-ec",
-                "apt-ftparchive packages . >Packages; tar c Packages *.deb | base64"]).output
 
 
 @pytest.fixture(scope="module")
 def machines(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
-    """The example's nodes, with ipmitool in a repository instead of installed."""
-    repository = repository_of_ipmitool(tmp_path_factory.mktemp("repository"))
+    """The example's nodes, with ipmitool in a repository instead of installed. A bare node would need many
+    minutes to install everything under User-Mode Linux."""
+    archive = Archive(tmp_path_factory.mktemp("archive"), "trixie")
+    debs = [archive.download(package, archive.versions(package)[0]) for package in PACKAGES]
     made = ControlPlane(tmp_path_factory.mktemp("fencing") / "cluster.yaml")
     made.file.write_text(LABS["drbd"].example.read_text())
     made.change("cluster: guide", "cluster: test-fencing")
@@ -56,8 +41,9 @@ def machines(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterat
     try:
         up = made.run("lab", "up", "--machines-only", made.file)
         assert up.code == 0, up.out + up.err
-        for machine in made.lab.machines:
-            run(machine.enter_argv(("sh", "-ec", WITHOUT_IPMITOOL)), stdin=repository, timeout_s=TIMEOUT_S)
+        offer(made.lab.machines, debs)
+        for node in NODES:
+            on(made.lab, node, "dpkg", "--purge", *PACKAGES)
         with pytest.MonkeyPatch.context() as patch:
             patch.setenv("FOURNINES_SECRET_FENCING_BMC", made.lab.bmc.password)
             yield made
@@ -81,7 +67,7 @@ def plane(applied: ControlPlane) -> Iterator[ControlPlane]:
 
 
 def move_services(plane: ControlPlane, to: str) -> None:
-    if holder(plane, "database") == to:
+    if plane.holder("database") == to:
         return
     (other,) = set(NODES) - {to}
     on(plane.lab, other, "crm_standby", "--update", "on")

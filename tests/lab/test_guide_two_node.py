@@ -22,15 +22,6 @@ SINGLETONS = {"database": "mysql", "broker": "rabbitmq"}   # and the volume of e
 ADDRESSES = {"database": "192.168.42.101", "broker": "192.168.42.100"}
 
 
-def holder(plane: ControlPlane, singleton: str) -> str:
-    """The one node that has it."""
-    singletons = plane.run("status", "--json").data["seats"]
-    assert isinstance(singletons, list)
-    (found,) = (each["holders"] for each in singletons if each["name"] == singleton)
-    assert len(found) == 1, singletons
-    return str(found[0])
-
-
 def devices(plane: ControlPlane, node: str) -> dict[str, dict[str, object]]:
     """The state of the node's DRBD devices."""
     told = on(plane.lab, node, "python3", "-I", "-S", "/usr/lib/fournines/drbd_device.py", "facts")
@@ -61,7 +52,7 @@ def test_the_reach_agent_passes_ocf_tester(plane: ControlPlane) -> None:
 
 def test_existing_databases_move_to_the_volume(plane: ControlPlane) -> None:
     """A copy stays under the mount point, with another name."""
-    rows = on(plane.lab, holder(plane, "database"),
+    rows = on(plane.lab, plane.holder("database"),
               "mariadb", "-BNe", "SELECT id FROM cloud.images ORDER BY id")
     assert rows.split() == ["1", "2"]
     kept = on(plane.lab, "node1", "ls", "/var/lib/mysql.before-fournines/cloud")
@@ -70,7 +61,7 @@ def test_existing_databases_move_to_the_volume(plane: ControlPlane) -> None:
 
 def test_each_volume_is_primary_where_its_service_runs(plane: ControlPlane) -> None:
     for singleton, volume in SINGLETONS.items():
-        active = holder(plane, singleton)
+        active = plane.holder(singleton)
         assert devices(plane, active)[volume]["role"] == "Primary"
         (other,) = (node for node in NODES if node != active)
         assert devices(plane, other)[volume]["role"] == "Secondary"
@@ -81,7 +72,7 @@ def test_an_audit_of_the_running_nodes_sees_a_replica_without_its_disk(plane: Co
         told = json.loads(plane.run("audit", "--live", plane.file, "--json").out)
         return {each["file"] for each in told if each["rule"] == "DRB010"}
 
-    active = holder(plane, "database")
+    active = plane.holder("database")
     (other,) = (node for node in NODES if node != active)
     assert lost() == set()
     on(plane.lab, other, "drbdadm", "detach", "--force", "mysql")
@@ -105,17 +96,12 @@ def test_recover_refuses_a_volume_without_split_brain(plane: ControlPlane) -> No
 
 
 def test_a_drained_node_hands_over_its_services_until_it_is_resumed(plane: ControlPlane) -> None:
-    def writer() -> str:
-        singletons = plane.run("status", "--json").data["seats"]
-        return next(singleton["holders"][0]
-                    for singleton in singletons if singleton["name"] == "volume mysql")
-
-    node = writer()
+    node = plane.holder("volume mysql")
     drained = plane.run("node", "drain", node)
     assert drained.code == 0, drained.out + drained.err
-    assert writer() != node
+    assert plane.holder("volume mysql") != node
     plane.wait_healthy()
-    assert "is drained" in plane.run("node", "drain", writer()).err
+    assert "is drained" in plane.run("node", "drain", plane.holder("volume mysql")).err
     assert "fournines node resume" in plane.run("apply").out
     resumed = plane.run("node", "resume", node)
     assert resumed.code == 0, resumed.out + resumed.err
@@ -138,7 +124,7 @@ def test_a_node_restarts_only_when_the_other_can_take_over(plane: ControlPlane) 
 
 def test_the_only_node_that_cannot_reach_the_gateway_gives_up_its_services(plane: ControlPlane) -> None:
     """Heartbeats continue on the other link, so no node is lost or fenced."""
-    active = holder(plane, "database")
+    active = plane.holder("database")
     (other,) = (node for node in NODES if node != active)
 
     def boots() -> list[str]:
@@ -154,20 +140,20 @@ def test_the_only_node_that_cannot_reach_the_gateway_gives_up_its_services(plane
             plane.lab.machine(active).heal("management")
         plane.wait_healthy()
     both.lose_nothing()
-    assert {singleton: holder(plane, singleton)
+    assert {singleton: plane.holder(singleton)
             for singleton in SINGLETONS} == dict.fromkeys(SINGLETONS, other)
     assert boots() == before
 
 
 def test_a_power_loss_of_the_active_node_loses_nothing_acknowledged(plane: ControlPlane) -> None:
-    active = holder(plane, "database")
+    active = plane.holder("database")
     with loads(plane) as both:
         plane.lab.machine(active).power_off()
         both.wait_for_more(FAILOVER_S)
         plane.wait_healthy()   # fencing has turned it on again
     both.lose_nothing()
     for singleton in SINGLETONS:
-        assert holder(plane, singleton) != active   # it is healthy again, and nothing fails back
+        assert plane.holder(singleton) != active   # it is healthy again, and nothing fails back
 
 
 def test_a_drill_in_maintenance_sees_nothing_recovered_and_no_volume_twice(plane: ControlPlane) -> None:

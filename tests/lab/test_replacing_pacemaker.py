@@ -1,31 +1,13 @@
-"""``node replace`` in the active-passive examples, while the drill's clients work."""
+"""``node replace`` in the DRBD pair, while the drill's clients work."""
 
 from __future__ import annotations
-
-from collections.abc import Iterator
-from pathlib import Path
 
 import pytest
 
 from lab.conftest import on
-from lab.controlplane import EXAMPLE, ControlPlane, up_and_applied
+from lab.controlplane import ControlPlane
 
-CLUSTERS = {"guide-two-node-zed": "guide", "two-node-arbitrator": "arbitrated"}
-
-
-@pytest.fixture
-def plane(can_host: None, request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[ControlPlane]:
-    name = CLUSTERS[request.param]
-    with up_and_applied(tmp_path, EXAMPLE.with_name(f"{request.param}.yaml"),
-                        {f"cluster: {name}": f"cluster: test-replace-{name}"}) as made:
-        yield made
-
-
-def holder(plane: ControlPlane, singleton: str) -> str:
-    singletons = plane.run("status", "--json").data["seats"]
-    assert isinstance(singletons, list)
-    ((found,),) = (each["holders"] for each in singletons if each["name"] == singleton)
-    return str(found)
+pytestmark = [pytest.mark.on_lab("drbd", area="replacing-pacemaker"), pytest.mark.destroys_lab]
 
 
 def replacing(node: str, *, readdress: tuple[str, str] | None = None) -> tuple[str, ...]:
@@ -38,10 +20,10 @@ def started(plane: ControlPlane, node: str) -> str:
     return on(plane.lab, node, "systemctl", "show", "--property=InvocationID", "corosync")
 
 
-@pytest.mark.parametrize("plane", ["guide-two-node-zed"], indirect=True)
 def test_each_side_of_the_drbd_pair_is_replaced_in_turn(plane: ControlPlane) -> None:
     """The row survives only if both copies went in the right direction."""
-    first = holder(plane, "database")
+    plane.change(" existing_data: node1,", "")
+    first = plane.holder("database")
     second = "node2" if first == "node1" else "node1"
     on(plane.lab, first, "mariadb", "-e", "CREATE TABLE fournines_drill.kept (word CHAR(9) PRIMARY KEY); "
                                           "INSERT INTO fournines_drill.kept VALUES ('original')")
@@ -51,22 +33,7 @@ def test_each_side_of_the_drbd_pair_is_replaced_in_turn(plane: ControlPlane) -> 
     address = str(plane.lab.status().machines[int(second[-1]) - 1].addresses["replication"])
     plane.under_load(*replacing(second, readdress=(f"'{address}}}'", "'10.0.42.50}'")))
 
-    assert holder(plane, "database") == first
+    assert plane.holder("database") == first
     assert on(plane.lab, first, "mariadb", "-N", "-e", "SELECT word FROM fournines_drill.kept") == "original"
     assert started(plane, first) == corosync
-    plane.assert_no_plan()
-
-
-@pytest.mark.parametrize("plane", ["two-node-arbitrator"], indirect=True)
-def test_a_member_and_the_arbitrator_are_replaced(plane: ControlPlane) -> None:
-    """This example serves nothing that clients could use."""
-    corosync = started(plane, "node2")
-    for node, old, new in (("node1", "42.81,", "42.81,"), ("arbiter", "42.83,", "42.50,")):
-        plane.change(old, new)
-        assert plane.run("lab", "reinstall", node).code == 0
-        replaced = plane.run("node", "replace", node, "--yes")
-        assert replaced.code == 0, replaced.out + replaced.err
-
-    plane.wait_healthy()
-    assert started(plane, "node2") == corosync
     plane.assert_no_plan()

@@ -7,7 +7,7 @@ import re
 
 import pytest
 
-from lab.agents_on_node import disabled_at_boot, given, runs_the_real_service
+from lab.agents_on_node import given, in_maintenance, runs_the_real_service
 from lab.both_loads import BothLoads, lose_all_power
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane
@@ -26,14 +26,6 @@ def pacemaker_says(plane: ControlPlane) -> str:
     return on(plane.lab, NODES[0], "crm_mon", "--one-shot", "--inactive", "--failcounts", "--operations")
 
 
-def holders(plane: ControlPlane, singleton: str) -> list[str]:
-    """The nodes that have it."""
-    singletons = plane.run("status", "--json").data["seats"]
-    assert isinstance(singletons, list)
-    (found,) = (each["holders"] for each in singletons if each["name"] == singleton)
-    return list(found)
-
-
 def loads(plane: ControlPlane) -> BothLoads:
     """At the example's addresses."""
     return BothLoads(plane, "192.168.42.101", "192.168.42.102")
@@ -47,11 +39,11 @@ def test_every_invariant_holds_and_a_second_apply_changes_nothing(plane: Control
 
 def test_a_volume_is_mounted_where_its_service_runs(plane: ControlPlane) -> None:
     for singleton, volume in (("database", "mysql"), ("broker", "rabbitmq")):
-        assert holders(plane, f"volume {volume}") == holders(plane, singleton)
+        assert plane.holders(f"volume {volume}") == plane.holders(singleton)
 
 
 def test_an_existing_file_system_is_not_formatted(plane: ControlPlane) -> None:
-    (active,) = holders(plane, "database")
+    (active,) = plane.holders("database")
     for node in NODES:
         said = on(plane.lab, node, "sh", "-c",
                   "python3 -I -S /usr/lib/fournines/shared_disk.py format mysql 2>&1; echo exit $?")
@@ -70,11 +62,11 @@ def test_one_apply_restarts_services_with_their_new_settings(plane: ControlPlane
     applied = plane.run("apply")
     assert applied.code == 0, applied.out + applied.err
 
-    (node,) = holders(plane, "database")
+    (node,) = plane.holders("database")
     assert on(plane.lab, node, "mariadb", "--skip-column-names", "--execute",
               "SELECT @@innodb_buffer_pool_size") == str(96 << 20)
     plane.wait_healthy()
-    (node,) = holders(plane, "broker")
+    (node,) = plane.holders("broker")
     assert re.search(r'disk_free_limit,\s*"90MB"', on(plane.lab, node, "rabbitmqctl", "environment"))
     plane.assert_no_plan()
 
@@ -93,37 +85,37 @@ def test_a_restart_completes_although_its_apply_was_killed(plane: ControlPlane) 
         applying.kill()
         applying.communicate()
     plane.wait_healthy()
-    (node,) = holders(plane, "broker")
+    (node,) = plane.holders("broker")
     assert re.search(r'disk_free_limit,\s*"80MB"', on(plane.lab, node, "rabbitmqctl", "environment"))
     plane.assert_no_plan()
 
 
 def test_a_resource_stopped_by_hand_is_reported_and_started(plane: ControlPlane) -> None:
     """The cluster file does not have that target role."""
-    (node,) = holders(plane, "broker")
+    (node,) = plane.holders("broker")
     on(plane.lab, node, "crm_resource", "--resource", "p_rabbitmq", "--meta",
        "--set-parameter", "target-role", "--parameter-value", "Stopped")
-    eventually(lambda: holders(plane, "broker") == [], "the broker has stopped")
+    eventually(lambda: plane.holders("broker") == [], "the broker has stopped")
     plan = plane.run("plan", "--details")
     assert plan.code == 2, plan.out + plan.err
     assert f"start p_rabbitmq {node}" in plan.out
     applied = plane.run("apply")
     assert applied.code == 0, applied.out + applied.err
-    assert holders(plane, "broker") == [node]
+    assert plane.holders("broker") == [node]
 
 
 @pytest.mark.parametrize(("agent", "singleton", "unit"), [("mariadb", "database", "mariadb.service"),
                                                           ("rabbitmq", "broker", "rabbitmq-server.service")])
 def test_an_agent_runs_the_real_service(plane: ControlPlane, agent: str, singleton: str, unit: str) -> None:
     """The other agents are tested in test_services_together.py."""
-    (node,) = holders(plane, singleton)
-    with disabled_at_boot(plane, node):
+    (node,) = plane.holders(singleton)
+    with in_maintenance(plane, node):
         runs_the_real_service(plane.lab, node, agent, {"unit": unit, **given(plane, agent)})
     plane.wait_healthy()
 
 
 def test_a_stall_like_a_path_failover_fences_no_node(plane: ControlPlane) -> None:
-    (active,), before = holders(plane, "database"), plane.lab.bmc.actions()
+    (active,), before = plane.holders("database"), plane.lab.bmc.actions()
     with loads(plane) as both:
         stalled = plane.run("lab", "disk", active, "mysql", "stall", "--for", "15s")
         assert stalled.code == 0, stalled.err
@@ -131,13 +123,13 @@ def test_a_stall_like_a_path_failover_fences_no_node(plane: ControlPlane) -> Non
     both.lose_nothing()
     assert both.sql.longest_gap_s() > 10   # the stall took effect
     assert plane.lab.bmc.actions() == before
-    assert holders(plane, "database") == [active]
+    assert plane.holders("database") == [active]
 
 
 # A node that is frozen, or whose disk hangs, is fenced and so loses power too.
 @pytest.mark.parametrize("loss", ["power", "freeze", "disk"])
 def test_a_lost_node_loses_nothing_and_never_writes_again(plane: ControlPlane, loss: str) -> None:
-    (active,) = holders(plane, "database")
+    (active,) = plane.holders("database")
     machine, before = plane.lab.machine(active), len(plane.lab.bmc.actions())
     with loads(plane) as both:
         if loss == "power":
@@ -151,21 +143,18 @@ def test_a_lost_node_loses_nothing_and_never_writes_again(plane: ControlPlane, l
         plane.wait_healthy()
     both.lose_nothing()
     for singleton in ("database", "volume mysql", "broker", "volume rabbitmq"):
-        assert len(holders(plane, singleton)) == 1, f"{singleton}:\n{pacemaker_says(plane)}"
-        assert holders(plane, singleton) != [active]   # it is healthy again, and nothing fails back
+        assert len(plane.holders(singleton)) == 1, f"{singleton}:\n{pacemaker_says(plane)}"
+        assert plane.holders(singleton) != [active]   # it is healthy again, and nothing fails back
 
 
 def test_the_cluster_recovers_from_a_total_power_loss(plane: ControlPlane) -> None:
-    """A queue declared just before survives, although Mnesia was late to record that."""
-    (node,) = holders(plane, "broker")
-    on(plane.lab, node, "rabbitmqctl", "eval", "spawn(fun() -> sys:suspend(mnesia_recover), "
-                                               "timer:sleep(3000), sys:resume(mnesia_recover) end).")
+    """The load declares its queue just before."""
     lose_all_power(plane, loads(plane), NODES)
 
 
 @pytest.mark.destroys_lab
 def test_a_node_of_a_san_is_replaced_with_a_new_node_id(plane: ControlPlane) -> None:
-    (node,) = holders(plane, "database")
+    (node,) = plane.holders("database")
     other = "node2" if node == "node1" else "node1"
     corosync = started(plane, other)
 

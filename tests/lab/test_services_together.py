@@ -1,4 +1,4 @@
-"""The APIs with their VIP, and the network controller, as Pacemaker groups."""
+"""The APIs with their VIP, and on Zed the network controller, as Pacemaker groups."""
 
 from __future__ import annotations
 
@@ -9,28 +9,34 @@ from fournines.engine.compile import exchange
 from fournines.layers import LAYERS
 from fournines.layers.network.artifacts import AGENTS as NETWORK_AGENTS
 from fournines.layers.network.artifacts import CONFIG
-from lab.agents_on_node import disabled_at_boot, given, runs_the_real_service
+from lab.agents_on_node import given, in_maintenance, runs_the_real_service
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane
 from lab.router import make_router
 
-pytestmark = pytest.mark.on_lab("groups")
+pytestmark = [pytest.mark.on_lab("groups"), pytest.mark.only_on("2026.1", "zed")]
+on_zed = pytest.mark.only_on("zed")
 
 NODES = ("node1", "node2", "node3")
-API = ("p_ip_api", "p_keystone", "p_glance-api", "p_cinder-api", "p_neutron-server",
-       "p_ceilometer-agent-central")
+API = ("p_ip_api", "p_keystone", "p_glance-api", "p_cinder-api")
+ZED_API = (*API, "p_neutron-server", "p_ceilometer-agent-central")
 NETWORK = tuple(agent.resource for agent in NETWORK_AGENTS)
-AGENTS = {"cinder-api": API, "neutron-server": API, "ceilometer-agent-central": API,
+AGENTS = {"keystone": API, "glance-api": API, "cinder-api": API,
+          "neutron-server": ZED_API, "ceilometer-agent-central": ZED_API,
           "neutron-linuxbridge-agent": NETWORK, "neutron-agent-l3": NETWORK, "neutron-agent-dhcp": NETWORK,
           "neutron-metadata-agent": NETWORK}
-"""Those of Keystone and Glance are tested in three_controllers."""
 
 TAKEOVER_S = 300.0
 
 
-def where(plane: ControlPlane, together: tuple[str, ...], vrrp_quorum: str = NODES[0]) -> str:
+def case(group: tuple[str, ...], *values: object, name: str | None = None):
+    """The parameters of a test of that group. Zed runs only the groups that no other release has."""
+    return pytest.param(*values, id=name, marks=pytest.mark.only_on("2026.1") if group == API else on_zed)
+
+
+def where(plane: ControlPlane, together: tuple[str, ...], survivor: str = NODES[0]) -> str:
     """The node that runs all of these resources, or empty if no single node does."""
-    told = on(plane.lab, vrrp_quorum, "sh", "-c",
+    told = on(plane.lab, survivor, "sh", "-c",
               'for each; do crm_resource --resource "$each" --locate; done',
               "sh", *together)
     nodes = [line.rpartition(": ")[2].split()[0] for line in told.splitlines() if " is running on: " in line]
@@ -39,35 +45,37 @@ def where(plane: ControlPlane, together: tuple[str, ...], vrrp_quorum: str = NOD
 
 def taken_over(plane: ControlPlane, together: tuple[str, ...], lost: str) -> str:
     """Wait until another node than ``lost`` runs all of them, and return it."""
-    (vrrp_quorum, *_) = [name for name in NODES if name != lost]
-    eventually(lambda: where(plane, together, vrrp_quorum) not in ("", lost),
+    (survivor, *_) = [name for name in NODES if name != lost]
+    eventually(lambda: where(plane, together, survivor) not in ("", lost),
                f"another node has {', '.join(together)}", TAKEOVER_S)
-    return where(plane, together, vrrp_quorum)
+    return where(plane, together, survivor)
 
 
-def test_every_invariant_holds_and_a_second_apply_changes_nothing(plane: ControlPlane) -> None:
+def test_every_invariant_holds_and_a_second_apply_changes_nothing(plane: ControlPlane, release: str) -> None:
     assert "invariants hold" in plane.wait_healthy().out
     plane.assert_no_plan()
-    assert where(plane, API)
-    assert where(plane, NETWORK)
+    for group in (ZED_API, NETWORK) if release == "zed" else (API,):
+        assert where(plane, group)
 
 
 def test_pacemaker_finds_nothing_wrong(plane: ControlPlane) -> None:
     assert on(plane.lab, "node1", "sh", "-c", "crm_verify --live-check --verbose 2>&1") == ""
 
 
-@pytest.mark.parametrize("agent", AGENTS)
+@pytest.mark.parametrize("agent", [case(group, agent) for agent, group in AGENTS.items()])
 def test_an_agent_runs_the_real_service(plane: ControlPlane, agent: str) -> None:
     node = where(plane, AGENTS[agent])
-    with disabled_at_boot(plane, node):
+    with in_maintenance(plane, node):
         runs_the_real_service(plane.lab, node, agent, given(plane, agent))
     plane.wait_healthy()
 
 
 @pytest.mark.parametrize(("agent", "resource", "key", "file", "other"), [
-    ("neutron-server", "p_neutron-server", "state_path", "/etc/neutron/neutron.conf", "p_keystone"),
-    ("neutron-agent-dhcp", "p_neutron-dhcp-agent", "enable_isolated_metadata", "/etc/neutron/dhcp_agent.ini",
-     "p_neutron-l3-agent")])
+    case(API, "cinder-api", "p_cinder-api", "transport_url", "/etc/cinder/cinder.conf", "p_keystone"),
+    case(ZED_API, "neutron-server", "p_neutron-server", "state_path", "/etc/neutron/neutron.conf",
+         "p_keystone"),
+    case(NETWORK, "neutron-agent-dhcp", "p_neutron-dhcp-agent", "enable_isolated_metadata",
+         "/etc/neutron/dhcp_agent.ini", "p_neutron-l3-agent")])
 def test_one_apply_rewrites_a_file_and_restarts_its_service(
         plane: ControlPlane, agent: str, resource: str, key: str, file: str, other: str) -> None:
     node = where(plane, AGENTS[agent])
@@ -85,15 +93,15 @@ def test_one_apply_rewrites_a_file_and_restarts_its_service(
     plane.assert_no_plan()
 
 
-@pytest.mark.parametrize(("agent", "signal", "together"), [
-    ("keystone", "KILL", API), ("glance-api", "STOP", API),
-    ("neutron-linuxbridge-agent", "STOP", NETWORK)])
-def test_only_the_service_that_hangs_or_dies_is_restarted(
-        plane: ControlPlane, agent: str, signal: str, together: tuple[str, ...]) -> None:
+@pytest.mark.parametrize(("agent", "signal"), [case(API, "keystone", "KILL"), case(API, "glance-api", "STOP"),
+                                               case(NETWORK, "neutron-linuxbridge-agent", "STOP")])
+def test_only_the_service_that_hangs_or_dies_is_restarted(plane: ControlPlane, agent: str,
+                                                          signal: str) -> None:
     def processes() -> dict[str, str]:
         told = on(plane.lab, node, "systemctl", "show", "--property=MainPID", "--value", *units)
         return dict(zip(units, told.split(), strict=True))
 
+    together = AGENTS[agent]
     node = where(plane, together)
     opened = open_cluster(plane.file)
     primitives = exchange(opened.cluster, opened.timers, LAYERS).service_resources.primitives
@@ -109,8 +117,8 @@ def test_only_the_service_that_hangs_or_dies_is_restarted(
     assert {name for name in units if after[name] != before[name]} == {unit}
 
 
-@pytest.mark.parametrize("together", [pytest.param(API, id="api"),
-                                      pytest.param(NETWORK, id="network")])
+@pytest.mark.parametrize("together", [case(API, API, name="api"), case(ZED_API, ZED_API, name="all-apis"),
+                                      case(NETWORK, NETWORK, name="network")])
 def test_a_group_fails_over_when_its_node_loses_power(plane: ControlPlane,
                                                       together: tuple[str, ...]) -> None:
     lost = where(plane, together)
@@ -122,6 +130,7 @@ def test_a_group_fails_over_when_its_node_loses_power(plane: ControlPlane,
     plane.assert_no_plan()
 
 
+@on_zed
 def test_new_settings_keep_routers_running(plane: ControlPlane) -> None:
     """All agents restart, and their namespaces stay."""
     def seen(*what: str) -> str:
@@ -142,6 +151,7 @@ def test_new_settings_keep_routers_running(plane: ControlPlane) -> None:
     plane.wait_healthy()
 
 
+@on_zed
 def test_a_router_fails_over_with_the_network_controller(plane: ControlPlane) -> None:
     """Nothing stays on the old node, where it would answer for addresses in use elsewhere."""
     def answers(node: str) -> None:
