@@ -65,3 +65,18 @@ def offer(machines: Iterable, debs: Sequence[Path]) -> None:
         run(*machine.enter_argv(("sh", "-c", "rm -f /etc/apt/sources.list.d/*")))
         for path, content in files.items():
             put(machine, path, content)
+
+
+def installed_version(machine, package: str) -> str:
+    return run(*machine.enter_argv(("dpkg-query", "--show", "--showformat=${Version}", package)))
+
+
+def offer_rebuilds(machines: Sequence, folder: Path, packages: Iterable[str]) -> dict[str, str]:
+    """Offer the first machine's packages again with a higher version. Returns those versions."""
+    archive, versions, debs = Archive(folder, "trixie"), {}, []
+    for package in packages:
+        installed = installed_version(machines[0], package)
+        versions[package] = f"{installed}+lab"
+        debs.append(rebuilt(archive.download(package, installed.partition("+lab")[0]), versions[package]))
+    offer(machines, debs)
+    return versions

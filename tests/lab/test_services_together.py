@@ -171,3 +171,11 @@ def test_a_router_fails_over_with_the_network_controller(plane: ControlPlane) ->
     plane.lab.machine(second).power_off()
     answers(taken_over(plane, NETWORK, second))
     plane.wait_healthy()
+
+
+@pytest.mark.only_on("2026.1")
+def test_the_passwords_of_a_group_are_rotated(plane: ControlPlane) -> None:
+    before = plane.secrets()["api.glance.database"]
+    plane.under_load("fournines rotate passwords")
+    assert plane.secrets()["api.glance.database"] != before
+    plane.assert_no_plan()

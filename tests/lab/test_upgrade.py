@@ -12,7 +12,7 @@ import pytest
 
 from lab.conftest import on
 from lab.controlplane import ControlPlane, kill_once
-from lab.package_updates import Archive, offer, rebuilt
+from lab.package_updates import Archive, installed_version, offer, rebuilt
 
 pytestmark = pytest.mark.on_lab("packaged")
 
@@ -29,7 +29,7 @@ def archive(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Archive
 
 
 def version(plane: ControlPlane, node: str, package: str) -> str:
-    return on(plane.lab, node, "dpkg-query", "--show", "--showformat=${Version}", package)
+    return installed_version(plane.lab.machine(node), package)
 
 
 def invocation(plane: ControlPlane, node: str, unit: str) -> str:

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+
 import pytest
 
 from fournines.drills.checkers.jobs import ALL_SUCCEED
 from lab.cloud_work.tenant import SLOW_PACE, during, job_verdicts
 from lab.controlplane import ControlPlane
+from lab.package_updates import installed_version, offer_rebuilds
 
 pytestmark = pytest.mark.on_lab("cloud", area="cloud-planned")
 OPTIONS = ("config:\n  cinder: {DEFAULT: {osapi_max_limit: 900}}\n"
@@ -33,3 +36,21 @@ def test_the_drain_of_a_controller(plane: ControlPlane) -> None:
 @pytest.mark.on_lab("cloud", area="cloud-reboot")
 def test_the_reboot_of_the_cloud(plane: ControlPlane) -> None:
     fails_no_job(plane, "fournines reboot --yes", pace=SLOW_PACE)
+
+
+@pytest.mark.on_lab("cloud", area="cloud-rotation")
+def test_a_rotation_of_all_passwords(plane: ControlPlane) -> None:
+    before = plane.secrets()["api.nova.database"]
+    fails_no_job(plane, "fournines rotate passwords", pace=SLOW_PACE)
+    assert plane.secrets()["api.nova.database"] != before
+    plane.assert_no_plan()
+
+
+@pytest.mark.on_lab("cloud", area="cloud-packages")
+def test_an_upgrade_of_packages(plane: ControlPlane, tmp_path: Path) -> None:
+    versions = offer_rebuilds(plane.lab.machines, tmp_path, ("ceph-osd", "etcd-server", "ovn-host"))
+    fails_no_job(plane, "fournines upgrade --yes", pace=SLOW_PACE)
+    for package, version in versions.items():
+        assert installed_version(plane.lab.machine("ctl3"), package) == version
+    assert installed_version(plane.lab.machine("cmp2"), "ovn-host") == versions["ovn-host"]
+    plane.assert_no_plan()
