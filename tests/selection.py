@@ -15,6 +15,8 @@ import results
 
 LAB = Path(__file__).parent / "lab"
 RELEASES = ("2026.1", "2025.1", "zed")
+# For tests that involve no OpenStack service: 2025.1 has the same Debian packages as the default release.
+ONE_PER_DEBIAN = (RELEASES[0], "zed")
 # A test of a shared lab is in that lab's area, unless its marker names another. Any other file or folder in
 # tests/lab is an area of its own, unless it is listed here: test_bare_hosts.py is bare-hosts.
 AREAS = dict.fromkeys(("building", "control-groups", "requirements", "shared-disk"), "machines")
@@ -60,8 +62,7 @@ def area_of(item: pytest.Item) -> str:
 
 
 def applies(item: pytest.Item) -> bool:
-    only = item.get_closest_marker("only_on")
-    return only is None or release_of(item) in only.args
+    return all(release_of(item) in only.args for only in item.iter_markers("only_on"))
 
 
 def mark(item: pytest.Item) -> None:

@@ -27,8 +27,9 @@ from fournines.nodes.hosts import SshTransport
 from fournines.nodes.openssh import SshFiles
 from fournines.nodes.pipe import PipeNode
 from fournines.nodes.transport import CommandTransport
+from selection import ONE_PER_DEBIAN
 
-pytestmark = pytest.mark.quick
+pytestmark = [pytest.mark.quick, pytest.mark.only_on(*ONE_PER_DEBIAN)]
 
 POLICY = "/usr/sbin/policy-rc.d"
 BROKEN = ("[Service]\nType=oneshot\n"

@@ -16,6 +16,9 @@ import pytest
 from fournines.audit.live import described
 from fournines.lab.lab import Lab
 from lab.conftest import eventually, on
+from selection import ONE_PER_DEBIAN
+
+pytestmark = pytest.mark.only_on(*ONE_PER_DEBIAN)
 
 AODH = "[DEFAULT]\ntransport_url = rabbit://u:91c0@10.0.0.1,u:91c0@10.0.0.2,u:91c0@10.0.0.3/\n"
 CFG = "listen a\n server a 10.0.0.1:80\n server b 10.0.0.2:80 check\n"

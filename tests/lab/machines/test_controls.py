@@ -12,8 +12,9 @@ from fournines.lab.drivers.driver import Power
 from fournines.lab.lab import Lab
 from fournines.lab.process import run
 from lab.conftest import assert_silent_power_loss, connect, eventually, on, pings
+from selection import ONE_PER_DEBIAN
 
-pytestmark = pytest.mark.quick
+pytestmark = [pytest.mark.quick, pytest.mark.only_on(*ONE_PER_DEBIAN)]
 
 
 def test_nodes_boot_debian_with_their_own_names_and_addresses(lab: Lab, release: str) -> None:

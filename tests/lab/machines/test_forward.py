@@ -13,8 +13,9 @@ from fournines.errors import LabError
 from fournines.lab.lab import Lab
 from fournines.lab.network.bridges import fabric_socket
 from fournines.lab.network.forward import Target, forwarded
+from selection import ONE_PER_DEBIAN
 
-pytestmark = pytest.mark.quick
+pytestmark = [pytest.mark.quick, pytest.mark.only_on(*ONE_PER_DEBIAN)]
 
 SSH = Target(IPv4Address("192.168.42.11"), 22)
 

@@ -8,8 +8,9 @@ from ipaddress import ip_network
 import pytest
 
 from fournines.lab.process import run
+from selection import ONE_PER_DEBIAN
 
-pytestmark = pytest.mark.quick
+pytestmark = [pytest.mark.quick, pytest.mark.only_on(*ONE_PER_DEBIAN)]
 
 LAB_NETWORKS = [ip_network(cidr) for cidr in ("192.168.42.0/24", "10.0.42.0/24", "127.0.0.0/8",
                                               "::1/128", "fe80::/64", "ff00::/8")]

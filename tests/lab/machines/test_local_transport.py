@@ -13,8 +13,9 @@ from fournines.lab.process import run
 from fournines.nodes.pipe import PipeNode
 from fournines.nodes.transport import CommandTransport
 from lab.conftest import eventually, on
+from selection import ONE_PER_DEBIAN
 
-pytestmark = pytest.mark.quick
+pytestmark = [pytest.mark.quick, pytest.mark.only_on(*ONE_PER_DEBIAN)]
 
 HOSTNAME = [Run(("hostname",))]
 UNIT = "fournines-lasting.service"

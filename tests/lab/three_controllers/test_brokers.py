@@ -20,8 +20,10 @@ from fournines.nodes.pipe import PipeNode
 from fournines.nodes.transport import CommandTransport
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane
+from selection import ONE_PER_DEBIAN
 
-pytestmark = pytest.mark.on_lab("controllers", area="controllers-faults")
+pytestmark = [pytest.mark.on_lab("controllers", area="controllers-faults"),
+              pytest.mark.only_on(*ONE_PER_DEBIAN)]
 HALF_DELETE = """
 {new, Q} = rabbit_amqqueue:declare(rabbit_misc:r(<<"/">>, queue, <<"NAME">>), true, false,
                                    [{<<"x-queue-type">>, longstr, <<"quorum">>}], none, <<"test">>),
@@ -185,7 +187,7 @@ def test_in_a_partial_partition_the_higher_priority_broker_continues(plane: Cont
     plane.wait_healthy()
 
 
-@pytest.mark.only_on("2026.1", "2025.1")
+@pytest.mark.only_on("2026.1")
 def test_the_watchdog_deletes_a_reply_queue_that_has_lost_its_replicas(plane: ControlPlane) -> None:
     """That is what an expiry during a broker's outage leaves. Another client's queue is not touched."""
     def queues() -> set[str]:

@@ -10,8 +10,9 @@ from fournines.api.context import open_cluster
 from fournines.layers import backends
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane
+from selection import ONE_PER_DEBIAN
 
-pytestmark = pytest.mark.on_lab("controllers")
+pytestmark = [pytest.mark.on_lab("controllers"), pytest.mark.only_on(*ONE_PER_DEBIAN)]
 
 ASK = "exec 3<>/dev/tcp/$1/11211 && printf '%b\\r\\nquit\\r\\n' \"$0\" >&3 && timeout 2 cat <&3"
 

@@ -9,8 +9,9 @@ from fournines.layers import backends
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane
 from lab.three_controllers import NODES
+from selection import ONE_PER_DEBIAN
 
-pytestmark = pytest.mark.on_lab("controllers")
+pytestmark = [pytest.mark.on_lab("controllers"), pytest.mark.only_on(*ONE_PER_DEBIAN)]
 
 # A cache client that idles while the VIP leaves its node. Prints how its next request ends.
 LEFT_BEHIND = """
