@@ -21,6 +21,7 @@ from fournines.lab.lab import Lab
 from fournines.lab.network.bridges import fabric_socket
 from fournines.lab.process import run
 from fournines.lab.requirements import findings
+from lab.journals import save_journals
 from lab_cluster import small_cluster
 from selection import RELEASES, lab_of
 
@@ -77,6 +78,8 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestR
     is_slow = report.when == "call" and report.duration > _BRIEF_S and item.get_closest_marker("long")
     if report.failed or is_slow:
         item.stash[_NEEDS_VERIFY] = True
+    if report.failed and "plane" in item.funcargs:
+        report.sections.append(("lab", save_journals(item.funcargs["plane"])))
     return report
 
 

@@ -26,6 +26,7 @@ from fournines.lab.paths import Paths
 from fournines.layers import tls
 from fournines.layers.ceph.artifacts import OSD_FILE
 from lab.conftest import on
+from lab.journals import save_journals
 from selection import RELEASES
 
 EXAMPLE = Path(__file__).resolve().parents[2] / "examples" / "three-controllers.yaml"
@@ -187,6 +188,31 @@ def changed(text: str, changes: Mapping[str, str]) -> str:
 
 
 @contextmanager
+def removed_afterwards(plane: ControlPlane, *, keep: bool = False) -> Iterator[None]:
+    """Take the lab down at the end, also if it was built only in part."""
+    try:
+        yield
+    except Exception as error:
+        error.add_note(save_journals(plane))
+        raise
+    finally:
+        if not keep and plane.file.exists():
+            down = plane.run("lab", "down", plane.file)
+            assert down.code == 0, down.out + down.err
+
+
+@contextmanager
+def only_machines(folder: Path, text: str, *flags: str) -> Iterator[ControlPlane]:
+    """Boot the nodes of the cluster file ``text`` without applying it, and remove them afterwards."""
+    plane = ControlPlane(folder / "cluster.yaml")
+    plane.file.write_text(text)
+    with removed_afterwards(plane):
+        up = plane.run("lab", "up", "--machines-only", *flags, plane.file, timeout_s=DEPLOY_TIMEOUT_S)
+        assert up.code == 0, up.out + up.err
+        yield plane
+
+
+@contextmanager
 def up_and_applied(folder: Path, example: Path, changes: Mapping[str, str],
                    before: Callable[[Lab], None] | None = None, *, bare: bool = False,
                    write_files: Callable[[Path], None] | None = None,
@@ -213,7 +239,7 @@ def up_and_applied(folder: Path, example: Path, changes: Mapping[str, str],
     if not reapply and file.with_name("applied").exists():
         yield made
         return
-    try:
+    with removed_afterwards(made, keep=bool(kept)):
         if bare or later or before is not None:
             own_text = file.read_text()
             file.write_text(changed(own_text, later or {}))
@@ -228,8 +254,6 @@ def up_and_applied(folder: Path, example: Path, changes: Mapping[str, str],
         assert up.code == 0, up.out + up.err
         file.with_name("applied").touch()
         yield made
-    finally:
-        assert kept or made.run("lab", "down", file).code == 0
 
 
 def one_at_a_time(events: list[Event], step: str) -> bool:

@@ -7,15 +7,15 @@ forwarder that the tests can stop.
 
 from __future__ import annotations
 
-import os
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
+from fournines.lab.lab import Lab
 from lab.conftest import eventually, on
-from lab.controlplane import ControlPlane, one_at_a_time
+from lab.controlplane import ControlPlane, one_at_a_time, up_and_applied
 from lab.test_replacing_pacemaker import started
 
 EXAMPLE = Path(__file__).resolve().parents[2] / "examples" / "two-node-arbitrator.yaml"
@@ -45,27 +45,24 @@ def forwarder() -> list[subprocess.Popen[bytes]]:
 def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory,
           forwarder: list[subprocess.Popen[bytes]]) -> Iterator[ControlPlane]:
     """The example with these levels, up and applied; taken down at the end."""
-    text = EXAMPLE.read_text().replace("fencing: lab  ", f"{FENCING}    # lab: ")
-    text = text.replace("cluster: arbitrated", "cluster: arb").replace("within: 15s", "within: 30s")
-    made = ControlPlane(tmp_path_factory.mktemp("plane") / "cluster.yaml")
-    made.file.write_text(text)
+    changes = {"fencing: lab  ": f"{FENCING}    # lab: ", "cluster: arbitrated": "cluster: arb",
+               "within: 15s": "within: 30s"}
+
+    def prepare(lab: Lab) -> None:
+        forward(lab, forwarder)
+        patch.setenv("FOURNINES_SECRET_FENCING_BMC", lab.bmc.password)
+
     try:
-        up = made.run("lab", "up", made.file, "--machines-only")
-        assert up.code == 0, up.out + up.err
-        forward(made, forwarder)
-        os.environ["FOURNINES_SECRET_FENCING_BMC"] = made.lab.bmc.password
-        applied = made.run("apply")
-        assert applied.code == 0, applied.out + applied.err
-        yield made
+        with pytest.MonkeyPatch.context() as patch, up_and_applied(
+                tmp_path_factory.mktemp("plane"), EXAMPLE, changes, prepare) as made:
+            yield made
     finally:
-        os.environ.pop("FOURNINES_SECRET_FENCING_BMC", None)
         cut_off(forwarder)
-        assert made.run("lab", "down", made.file).code == 0
 
 
-def forward(plane: ControlPlane, forwarder: list[subprocess.Popen[bytes]]) -> None:
+def forward(lab: Lab, forwarder: list[subprocess.Popen[bytes]]) -> None:
     listen = f"TCP-LISTEN:{FORWARDED},bind={BMC},reuseaddr,fork"
-    forwarder.append(subprocess.Popen(plane.lab.inside(["socat", listen, f"TCP:{BMC}:443"])))
+    forwarder.append(subprocess.Popen(lab.inside(["socat", listen, f"TCP:{BMC}:443"])))
 
 
 def cut_off(forwarder: list[subprocess.Popen[bytes]]) -> None:
@@ -132,7 +129,7 @@ def test_the_second_level_fences_where_the_first_cannot_be_reached(
         _, taker, by = loses_power(plane)
         assert set(by) == {OF_NODE[taker]}   # no forwarder: the node called the BMC itself
     finally:
-        forward(plane, forwarder)
+        forward(plane.lab, forwarder)
     on(plane.lab, taker, "crm_resource", "--cleanup")   # monitors of the first level have failed
     plane.wait_healthy()
 

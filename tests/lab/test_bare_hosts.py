@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from lab.conftest import on
-from lab.controlplane import ControlPlane
+from lab.controlplane import only_machines
 
 FILE = """
 cluster: test-bare
@@ -32,11 +32,7 @@ def installed(plane, node):
 
 
 def test_apply_installs_the_packages_and_the_cluster_is_healthy(can_host, tmp_path):
-    plane = ControlPlane(tmp_path / "cluster.yaml")
-    plane.file.write_text(FILE)
-    try:
-        up = plane.run("lab", "up", "--bare", "--machines-only", plane.file)
-        assert up.code == 0, up.out + up.err
+    with only_machines(tmp_path, FILE, "--bare") as plane:
         assert installed(plane, "ctl1") == set()
 
         applied = plane.run("apply", *plane.over_ssh)
@@ -45,5 +41,3 @@ def test_apply_installs_the_packages_and_the_cluster_is_healthy(can_host, tmp_pa
         assert [installed(plane, node) for node in ("ctl1", "ctl2", "ctl3")] == [PACKAGES] * 3
         plan = plane.run("plan", *plane.over_ssh)
         assert plan.code == 0, plan.out + plan.err
-    finally:
-        assert plane.run("lab", "down", plane.file).code == 0

@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 import json
-from contextlib import contextmanager
 
 import pytest
 
 from fournines.lab.requirements import findings
 from lab.conftest import on
-from lab.controlplane import ControlPlane
+from lab.controlplane import only_machines
 
 CLUSTER = """\
 cluster: {name}
@@ -34,19 +33,6 @@ SAN = """\
       - {name: two, disk: /dev/san/two, mount: /srv/two}
 """
 NODES, DISK = ("node1", "node2"), "/dev/data/one"
-
-
-@contextmanager
-def bare_machines(folder, name, layers):
-    file = folder / "cluster.yaml"
-    file.write_text(CLUSTER.format(name=name) + layers)
-    plane = ControlPlane(file)
-    try:
-        up = plane.run("lab", "up", "--machines-only", file)
-        assert up.code == 0, up.out + up.err
-        yield plane
-    finally:
-        assert plane.run("lab", "down", file).code == 0
 
 
 def sh(plane, node, script):
@@ -74,7 +60,7 @@ def test_drbd_keeps_an_existing_file_system_and_refills_a_replaced_disk(can_host
     def digests():
         return [sh(plane, node, f"dd if={DISK} iflag=direct bs=4M status=none | cksum") for node in NODES]
 
-    with bare_machines(tmp_path, "test-adopt", DRBD) as plane:
+    with only_machines(tmp_path, CLUSTER.format(name="test-adopt") + DRBD) as plane:
         make_file_system(plane, "node2", DISK, "precious")
         assert "set existing_data: node2" in refusals(plane)
         sh(plane, "node2", "drbdadm -- --force create-md data")   # as the HA guide prepares a disk
@@ -108,7 +94,7 @@ def test_a_san_volume_is_mounted_only_with_its_own_file_system(can_host, tmp_pat
     def swap_names(node):
         sh(plane, node, "cd /dev/san; mv one swap; mv two one; mv swap two")
 
-    with bare_machines(tmp_path, "test-uuid", SAN) as plane:
+    with only_machines(tmp_path, CLUSTER.format(name="test-uuid") + SAN) as plane:
         for node in NODES:
             sh(plane, node, "cd /dev/san; mv two unused; ln -s one two")
         assert "same_as" in refusals(plane)

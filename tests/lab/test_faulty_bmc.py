@@ -8,7 +8,7 @@ import pytest
 
 from fournines.lab.bmc.behaviour import NORMAL, Behaviour
 from fournines.lab.lab import Lab
-from lab.controlplane import ControlPlane
+from lab.controlplane import ControlPlane, only_machines
 from lab.test_existing_data import CLUSTER, applies, refusals
 
 SPARE = "  - {name: spare, management: 192.168.42.83}\n"
@@ -17,16 +17,11 @@ SPARE = "  - {name: spare, management: 192.168.42.83}\n"
 @pytest.fixture(scope="module")
 def room(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[ControlPlane, Lab]]:
     """A pair that is not applied yet, and its lab, which also has a machine outside the cluster."""
-    plane = ControlPlane(tmp_path_factory.mktemp("bmc") / "cluster.yaml")
-    plane.file.write_text(CLUSTER.format(name="test-faulty-bmc").replace("layers:", f"{SPARE}layers:"))
-    try:
-        up = plane.run("lab", "up", "--machines-only", plane.file)
-        assert up.code == 0, up.out + up.err
+    text = CLUSTER.format(name="test-faulty-bmc").replace("layers:", f"{SPARE}layers:")
+    with only_machines(tmp_path_factory.mktemp("bmc"), text) as plane:
         lab = plane.lab
         plane.change(SPARE, "")
         yield plane, lab
-    finally:
-        assert plane.run("lab", "down", plane.file).code == 0
 
 
 def test_the_bmc_of_a_machine_that_is_off_fails_apply(room: tuple[ControlPlane, Lab]) -> None:

@@ -10,7 +10,7 @@ import pytest
 
 from fournines.lab.bmc.behaviour import NORMAL
 from lab.conftest import eventually, on
-from lab.controlplane import ControlPlane
+from lab.controlplane import ControlPlane, changed, only_machines
 from lab.labs import LABS
 from lab.package_updates import Archive, offer
 from lab.test_guide_two_node import ADDRESSES, FAILOVER_S, NODES, SINGLETONS, devices, loads
@@ -34,21 +34,15 @@ def machines(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterat
     minutes to install everything under User-Mode Linux."""
     archive = Archive(tmp_path_factory.mktemp("archive"), "trixie")
     debs = [archive.download(package, archive.versions(package)[0]) for package in PACKAGES]
-    made = ControlPlane(tmp_path_factory.mktemp("fencing") / "cluster.yaml")
-    made.file.write_text(LABS["drbd"].example.read_text())
-    made.change("cluster: guide", "cluster: test-fencing")
-    made.change(" {fencing: lab}", FENCING)
-    try:
-        up = made.run("lab", "up", "--machines-only", made.file)
-        assert up.code == 0, up.out + up.err
+    text = changed(LABS["drbd"].example.read_text(),
+                   {"cluster: guide": "cluster: test-fencing", " {fencing: lab}": FENCING})
+    with only_machines(tmp_path_factory.mktemp("fencing"), text) as made:
         offer(made.lab.machines, debs)
         for node in NODES:
             on(made.lab, node, "dpkg", "--purge", *PACKAGES)
         with pytest.MonkeyPatch.context() as patch:
             patch.setenv("FOURNINES_SECRET_FENCING_BMC", made.lab.bmc.password)
             yield made
-    finally:
-        assert made.run("lab", "down", made.file).code == 0
 
 
 @pytest.fixture(scope="module")

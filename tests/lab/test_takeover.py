@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from lab.conftest import on
-from lab.controlplane import ControlPlane
+from lab.controlplane import ControlPlane, removed_afterwards
 from lab.slow_upload import api_client, api_request, new_image
 from lab.stalls import NODES, VIP, sql
 from lab.test_backup import populate, state, succeed
@@ -54,12 +54,10 @@ def released_lab(folder, commit):
     plane = ControlPlane(folder / "cluster.yaml")
     example = (unpack_release(folder, commit) / "three-controllers.yaml").read_text()
     plane.file.write_text(example.replace("cluster: demo", "cluster: takeover"))
-    try:
+    with removed_afterwards(plane):
         released(folder, "lab", "up", plane.file)
         assert plane.run("plan").code == 2, "not the release's code"
         yield plane
-    finally:
-        assert plane.run("lab", "down", plane.file).code == 0
 
 
 def users(plane):

@@ -8,7 +8,7 @@ import pytest
 
 from fournines.api.context import open_cluster
 from lab.conftest import connect, eventually, on
-from lab.controlplane import EXAMPLE, ControlPlane
+from lab.controlplane import EXAMPLE, ControlPlane, removed_afterwards
 from lab.foreign_cloud.member import NAME, PASSWORD, Member, assert_one_error, finish, in_own_folder, rows_of
 
 # A Zed lab's image has the package. Nothing is applied to its machines.
@@ -45,7 +45,7 @@ def member(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator
             return False
         return True
 
-    try:
+    with removed_afterwards(plane):
         booted = plane.run("lab", "up", "--machines-only", plane.file, timeout_s=3600)
         assert booted.code == 0, booted.out + booted.err
         on(plane.lab, node.name, "sh", "-c", SET_UP, "sh", address, NAME, PASSWORD)
@@ -53,8 +53,6 @@ def member(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator
         with in_own_folder(plane.lab.inside()) as made:
             made.write_clouds(f"http://{address}:5000/v3")
             yield made
-    finally:
-        assert plane.run("lab", "down", plane.file).code == 0
 
 
 @pytest.mark.parametrize("cloud", ["app", "password"])

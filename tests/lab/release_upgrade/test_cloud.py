@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 from lab.cloud import BOOT_ID, create_instance, in_guest
-from lab.controlplane import ControlPlane
+from lab.controlplane import ControlPlane, removed_afterwards
 from lab.test_takeover import released, unpack_release
 
 COMMIT, MARK = "c6e3e032", "written-before-the-upgrade"
@@ -24,15 +24,13 @@ def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[
     kept = os.environ.get("KEEP_LAB")
     folder = Path(kept or tmp_path_factory.mktemp("cloud")).resolve()
     made, built = ControlPlane(folder / "cluster.yaml"), folder / "built"
-    try:
+    with removed_afterwards(made, keep=bool(kept)):
         if not built.exists():
             example = (unpack_release(folder, COMMIT) / "cloud.yaml").read_text()
             made.file.write_text(example.replace("cluster: cloud", "cluster: upgraded"))
             released(folder, "lab", "up", made.file, timeout_s=3600)
             built.touch()
         yield made
-    finally:
-        assert kept or not made.file.exists() or made.run("lab", "down", made.file).code == 0
 
 
 def test_the_instance_and_the_clients_live_through_the_upgrade(plane: ControlPlane) -> None:
