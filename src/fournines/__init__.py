@@ -2,6 +2,6 @@
 
 from fournines import _alias_finder
 
-__version__ = "0.1.0"
+__version__ = "0.2.0"
 
 _alias_finder.install()
