@@ -43,7 +43,7 @@ def test_a_volume_is_mounted_where_its_service_runs(plane: ControlPlane) -> None
 
 
 def test_an_existing_file_system_is_not_formatted(plane: ControlPlane) -> None:
-    (active,) = plane.holders("database")
+    active = plane.holder("database")
     for node in NODES:
         said = on(plane.lab, node, "sh", "-c",
                   "python3 -I -S /usr/lib/fournines/shared_disk.py format mysql 2>&1; echo exit $?")
@@ -62,11 +62,11 @@ def test_one_apply_restarts_services_with_their_new_settings(plane: ControlPlane
     applied = plane.run("apply")
     assert applied.code == 0, applied.out + applied.err
 
-    (node,) = plane.holders("database")
+    node = plane.holder("database")
     assert on(plane.lab, node, "mariadb", "--skip-column-names", "--execute",
               "SELECT @@innodb_buffer_pool_size") == str(96 << 20)
     plane.wait_healthy()
-    (node,) = plane.holders("broker")
+    node = plane.holder("broker")
     assert re.search(r'disk_free_limit,\s*"90MB"', on(plane.lab, node, "rabbitmqctl", "environment"))
     plane.assert_no_plan()
 
@@ -85,14 +85,14 @@ def test_a_restart_completes_although_its_apply_was_killed(plane: ControlPlane) 
         applying.kill()
         applying.communicate()
     plane.wait_healthy()
-    (node,) = plane.holders("broker")
+    node = plane.holder("broker")
     assert re.search(r'disk_free_limit,\s*"80MB"', on(plane.lab, node, "rabbitmqctl", "environment"))
     plane.assert_no_plan()
 
 
 def test_a_resource_stopped_by_hand_is_reported_and_started(plane: ControlPlane) -> None:
     """The cluster file does not have that target role."""
-    (node,) = plane.holders("broker")
+    node = plane.holder("broker")
     on(plane.lab, node, "crm_resource", "--resource", "p_rabbitmq", "--meta",
        "--set-parameter", "target-role", "--parameter-value", "Stopped")
     eventually(lambda: plane.holders("broker") == [], "the broker has stopped")
@@ -108,14 +108,14 @@ def test_a_resource_stopped_by_hand_is_reported_and_started(plane: ControlPlane)
                                                           ("rabbitmq", "broker", "rabbitmq-server.service")])
 def test_an_agent_runs_the_real_service(plane: ControlPlane, agent: str, singleton: str, unit: str) -> None:
     """The other agents are tested in test_services_together.py."""
-    (node,) = plane.holders(singleton)
+    node = plane.holder(singleton)
     with in_maintenance(plane, node):
         runs_the_real_service(plane.lab, node, agent, {"unit": unit, **given(plane, agent)})
     plane.wait_healthy()
 
 
 def test_a_stall_like_a_path_failover_fences_no_node(plane: ControlPlane) -> None:
-    (active,), before = plane.holders("database"), plane.lab.bmc.actions()
+    active, before = plane.holder("database"), plane.lab.bmc.actions()
     with loads(plane) as both:
         stalled = plane.run("lab", "disk", active, "mysql", "stall", "--for", "15s")
         assert stalled.code == 0, stalled.err
@@ -129,7 +129,7 @@ def test_a_stall_like_a_path_failover_fences_no_node(plane: ControlPlane) -> Non
 # A node that is frozen, or whose disk hangs, is fenced and so loses power too.
 @pytest.mark.parametrize("loss", ["power", "freeze", "disk"])
 def test_a_lost_node_loses_nothing_and_never_writes_again(plane: ControlPlane, loss: str) -> None:
-    (active,) = plane.holders("database")
+    active = plane.holder("database")
     machine, before = plane.lab.machine(active), len(plane.lab.bmc.actions())
     with loads(plane) as both:
         if loss == "power":
@@ -154,7 +154,7 @@ def test_the_cluster_recovers_from_a_total_power_loss(plane: ControlPlane) -> No
 
 @pytest.mark.destroys_lab
 def test_a_node_of_a_san_is_replaced_with_a_new_node_id(plane: ControlPlane) -> None:
-    (node,) = plane.holders("database")
+    node = plane.holder("database")
     other = "node2" if node == "node1" else "node1"
     corosync = started(plane, other)
 
