@@ -8,18 +8,18 @@ from fournines.layers.api.tenant_work.facts import NothingStuck
 from lab.cloud_work.tenant import member, sql
 from lab.controlplane import ControlPlane
 
-pytestmark = pytest.mark.on_lab("cloud", area="cloud-loss")
+pytestmark = pytest.mark.on_lab("cloud")
 
 
 def test_stuck_resources_are_named_and_repaired(plane: ControlPlane) -> None:
     with member(plane) as tenant:
-        states = ("deleting", "extending", "detaching", "retyping")
+        states = ("downloading", "extending", "detaching", "retyping")
         volumes = {state: tenant.create(f"volume create --size 1 {state}") for state in states}
         tenant.wait_for("volume", ["available"] * len(states))
         for state, volume in volumes.items():
             sql(plane, f"UPDATE cinder.volumes SET status = '{state}', "
                        f"updated_at = UTC_TIMESTAMP() - INTERVAL 7 HOUR WHERE id = '{volume}'")
-        named = f"volume {volumes['deleting']} of project {tenant.project}: deleting for 7 h"
+        named = f"volume {volumes['downloading']} of project {tenant.project}: downloading for 7 h"
         try:
             status, verified = plane.run("status"), plane.run("verify")
             metrics = plane.run("verify", "--format", "prometheus").out
@@ -36,9 +36,9 @@ def test_stuck_resources_are_named_and_repaired(plane: ControlPlane) -> None:
 
     assert named in " ".join(status.out.split())
     assert (verified.code, str(NothingStuck()) in verified.out) == (0, True)
-    assert f'id="{volumes["deleting"]}",kind="volume",project="{tenant.project}"' in metrics
+    assert f'id="{volumes["downloading"]}",kind="volume",project="{tenant.project}"' in metrics
     assert (preview.code, untouched) == (2, sorted(states))
     assert (repaired.code, again.code) == (0, 0), repaired.out + repaired.err
     assert f"not repaired: volume {volumes['retyping']}" in repaired.err
-    assert after == {"deleting": "error", "extending": "available", "detaching": "available",
+    assert after == {"downloading": "error", "extending": "available", "detaching": "available",
                      "retyping": "retyping"}
