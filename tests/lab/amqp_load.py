@@ -20,6 +20,7 @@ from fournines.lab.lab import Lab
 from fournines.lab.network.bridges import enter_network
 
 PERIOD_S, REPLY_S = 0.05, 3.0
+LARGE_BYTES = 5000   # RabbitMQ keeps messages of over 4 KiB in another store
 LOST = (TimeoutError, OSError, RuntimeError, aiormq.exceptions.AMQPError)
 
 
@@ -90,7 +91,8 @@ class AmqpLoad:
                 await asyncio.sleep(PERIOD_S)
 
     async def _one(self, channel: AbstractChannel, value: int) -> None:
-        message = aio_pika.Message(b"%d" % value, delivery_mode=aio_pika.DeliveryMode.PERSISTENT)
+        body = (b"%d" % value).ljust(LARGE_BYTES if value % 10 == 0 else 0)
+        message = aio_pika.Message(body, delivery_mode=aio_pika.DeliveryMode.PERSISTENT)
         await channel.default_exchange.publish(message, self._name, mandatory=True, timeout=REPLY_S)
 
     async def _take(self, found: set[int]) -> None:

@@ -127,9 +127,10 @@ def test_a_stall_like_a_path_failover_fences_no_node(plane: ControlPlane) -> Non
 
 
 # A node that is frozen, or whose disk hangs, is fenced and so loses power too.
-@pytest.mark.parametrize("loss", ["power", "freeze", "disk"])
-def test_a_lost_node_loses_nothing_and_never_writes_again(plane: ControlPlane, loss: str) -> None:
-    active = plane.holder("database")
+@pytest.mark.parametrize(("role", "loss"), [("database", "power"), ("broker", "power"),
+                                            ("database", "freeze"), ("database", "disk")])
+def test_a_lost_node_loses_nothing_and_never_writes_again(plane: ControlPlane, role: str, loss: str) -> None:
+    active = plane.holder(role)
     machine, before = plane.lab.machine(active), len(plane.lab.bmc.actions())
     with loads(plane) as both:
         if loss == "power":

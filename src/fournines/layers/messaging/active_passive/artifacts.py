@@ -44,6 +44,8 @@ DIRECTORIES = (NodeDirectory(PLUGINS), NodeDirectory(f"{PLUGINS}/rabbit"))
 # is on disk, so a power loss can erase the queue with its messages. Only a new broker reads this list.
 FEATURE_FLAGS = ("khepri_db", "message_containers_deaths_v2", "quorum_queue_non_voters",
                  "rabbit_exchange_type_local_random", "rabbitmq_4.0.0")
+# Unlike those of 3.10, RabbitMQ 4's classic queues confirm a message without fsync.
+_WRITE_SYNCHRONOUSLY = ("/bin/mount", "--options", "remount,sync", DATADIR)
 
 
 def vip_of(cluster: Cluster, spec: MessagingSpec) -> Vip:
@@ -103,13 +105,18 @@ def _environment(spec: MessagingSpec) -> environment.Document:
 
 
 def _broker_drop_in(site: Site) -> systemd.Document:
+    preparations = list(given_to("rabbitmq", DATADIR))
+    if patches(site):
+        variable = evaluating(*patches(site))
+    else:
+        variable = f"RABBITMQ_FEATURE_FLAGS={','.join(FEATURE_FLAGS)}"
+        preparations.append(_WRITE_SYNCHRONOUSLY)
     return systemd.document({
         "Unit": {"StartLimitIntervalSec": 0},
         "Service": {
             # + runs it as root.
-            "ExecStartPre": ["+" + systemd.command(each) for each in given_to("rabbitmq", DATADIR)],
-            "Environment": (evaluating(*patches(site)) if patches(site)
-                            else f"RABBITMQ_FEATURE_FLAGS={','.join(FEATURE_FLAGS)}"),
+            "ExecStartPre": ["+" + systemd.command(each) for each in preparations],
+            "Environment": variable,
             "ExecStartPost": WRITTEN,
             # Debian's ExecStop starts a second Erlang VM to do what SIGTERM does.
             "ExecStop": "",
