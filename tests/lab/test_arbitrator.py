@@ -13,6 +13,7 @@ from pathlib import Path
 
 import pytest
 
+from fournines.lab.drivers.driver import Power
 from fournines.lab.lab import Lab
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane, one_at_a_time, up_and_applied
@@ -214,14 +215,16 @@ def test_an_arbitrator_is_removed_only_while_its_vote_is_not_needed(plane: Contr
 
     lab.machine(ARBITRATOR).power_off()
     eventually(lambda: not any(map(voted, MEMBERS)), "its vote is missed")
-    refused = plane.run("apply")
-    assert refused.code != 0   # with one vote of three left the other member would stop everything
-    assert "membership.quorum.spare is 0" in " ".join((refused.out + refused.err).split())
+    removal = ("node", "remove", ARBITRATOR, "--yes")
+    for command in (("apply",), removal):
+        refused = plane.run(*command)
+        assert refused.code != 0   # with one vote of three left the other member would stop everything
+        assert "membership.quorum.spare is 0" in " ".join((refused.out + refused.err).split())
     assert "two_node (u8) = 1" not in on(lab, "node1", "corosync-cmapctl")
 
     lab.machine(ARBITRATOR).power_on()
     eventually(lambda: all(map(voted, MEMBERS)), "its vote is back")
-    applied = plane.run("apply", "--json")
+    applied = plane.run(*removal, "--json")
     assert applied.code == 0, applied.out + applied.err
     assert one_at_a_time(applied.events, "membership: restart corosync.service")
     for name in MEMBERS:
@@ -232,6 +235,6 @@ def test_an_arbitrator_is_removed_only_while_its_vote_is_not_needed(plane: Contr
             == "ActiveState=inactive"
     plane.assert_no_plan()
     plane.wait_healthy()
-    lab.machine(ARBITRATOR).power_off()   # no longer used
+    assert lab.machine(ARBITRATOR).power is Power.OFF
     loses_power(plane)
     plane.wait_healthy()

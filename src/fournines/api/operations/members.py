@@ -67,20 +67,32 @@ async def _remove(names: tuple[str, ...], context: Context) -> Sequence[Stage]:
         raise Refused(f"still in the cluster file: {name_list(listed)}",
                       hint=f"delete the entry from {context.opened.file} first")
     found = await _survey(context, ())
-    leaving = tuple(name for name in names if name in found.recorded)
-    earlier = context.remember("removed", list(leaving))
-    if unknown := [name for name in names if name not in (*leaving, *earlier)]:
+    members = [name for name in names if name in found.recorded]
+    earlier = context.remember("removed", members)
+    if unknown := [name for name in names if name not in (*members, *earlier)]:
         if found.departed:
             raise Refused(f"{unknown[0]} is not a member", hint=proposal(unknown[0], [*found.departed]))
         context.notice(f"{name_list(unknown)}: not a member, so there is nothing to remove")
         if not earlier:
             return ()
+    # An arbitrator must keep voting until the apply has restarted every Corosync without it.
+    arbitrators = tuple(name for name in members if found.recorded[name].arbitrator)
+    others = tuple(name for name in names if name not in arbitrators)
+    leaving = tuple(name for name in others if name in members)
     after = found.roster.next([node for node in found.roster.nodes if node.name not in leaving],
                               found.roster.joining)
     departure = _departure(found, leaving, returns=False)
     departure = replace(departure, running=await running_nodes(context, departure))
-    machines = (Local("delete the lab's machines", partial(_discard, names)),)
-    return _stages(context, found, after, departure, *machines if is_lab(context.opened, context.via) else ())
+    stages = _stages(context, found, after, departure, *_delete_in_lab(context, "machines", others))
+    if any(isinstance(stage, Apply) for stage in stages):
+        stages += _delete_in_lab(context, "arbitrator", arbitrators)
+    return stages
+
+
+def _delete_in_lab(context: Context, what: str, names: tuple[str, ...]) -> tuple[Stage, ...]:
+    if not names or not is_lab(context.opened, context.via):
+        return ()
+    return (Local(f"delete the lab's {what}", partial(_discard, names)),)
 
 
 async def _discard(names: tuple[str, ...], context: Context) -> None:

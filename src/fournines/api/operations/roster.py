@@ -156,7 +156,8 @@ class Survey:
         if names := self.reinstalled:
             yield (f"reinstalled, but still a member for the other nodes: {name_list(names)}",
                    f"run fournines node replace {' '.join(names)}")
-        if names := self.departed:
+        # An apply removes an arbitrator, which holds no data.
+        if names := tuple(name for name in self.departed if not self.recorded[name].arbitrator):
             yield (f"no longer in the cluster file, but still a member: {name_list(names)}",
                    f"run fournines node remove {' '.join(names)}, or restore the entry in the file")
         if used := [node.name for node in self.new if node.name in self.deployed]:
