@@ -7,6 +7,8 @@ import re
 
 import pytest
 
+from fournines.drills.model.settings import AMQP
+from fournines.layers.messaging.artifacts import DATADIR
 from lab.agents_on_node import given, in_maintenance, runs_the_real_service
 from lab.both_loads import BothLoads, lose_all_power
 from lab.conftest import eventually, on
@@ -151,6 +153,20 @@ def test_a_lost_node_loses_nothing_and_never_writes_again(plane: ControlPlane, r
 def test_the_cluster_recovers_from_a_total_power_loss(plane: ControlPlane) -> None:
     """The load declares its queue just before."""
     lose_all_power(plane, loads(plane), NODES)
+
+
+def test_a_drill_notices_confirmed_messages_that_were_not_on_disk(plane: ControlPlane) -> None:
+    """The broker's next start remounts the volume with sync."""
+    def lost_in_a_power_loss() -> int:
+        done = plane.run("drill", "run", "power-off-all", "--watch", "10s", "--json")
+        assert done.out, done.err
+        (row,) = (row for row in done.data["rows"] if row["path"] == AMQP)
+        print(f"{row['lost']} of {row['acknowledged']} messages lost")
+        return row["lost"]
+
+    on(plane.lab, plane.holder("broker"), "mount", "--options", "remount,async", DATADIR)
+    assert lost_in_a_power_loss() > 0
+    assert lost_in_a_power_loss() == 0
 
 
 @pytest.mark.destroys_lab

@@ -114,11 +114,20 @@ class AmqpWorkload:
     _listening: bool = False
 
     async def start(self) -> None:
-        """Declare the run's queue, and start to consume from it."""
+        """Declare the run's queue, and start to consume from it.
+
+        A classic queue is consumed only at the end. Its broker delivers a message before it is on disk, so a
+        consumer that keeps up would never notice that a power loss erases messages.
+        """
         async with connected(self.settings) as connection:
             await _declare(await connection.channel(), self.settings)
         self._publisher = _Publisher(self.settings)
-        self._consuming = asyncio.create_task(self._consume(), name="consumer")
+        if self.settings.queue_type != "classic":
+            self._start_consumer()
+
+    def _start_consumer(self) -> None:
+        if self._consuming is None:
+            self._consuming = asyncio.create_task(self._consume(), name="consumer")
 
     async def attempt(self, value: str) -> Reply:
         """See ``workload.Workload``."""
@@ -172,6 +181,7 @@ class AmqpWorkload:
 
         If it stayed, the next drill would report a lost consumer once the broker drops the old connection.
         """
+        self._start_consumer()
         empty = False
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(DRAIN_TIMEOUT_S):
