@@ -13,7 +13,6 @@ from pathlib import Path
 
 import pytest
 
-from fournines.lab.drivers.driver import Power
 from fournines.lab.lab import Lab
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane, one_at_a_time, up_and_applied
@@ -235,6 +234,6 @@ def test_an_arbitrator_is_removed_only_while_its_vote_is_not_needed(plane: Contr
             == "ActiveState=inactive"
     plane.assert_no_plan()
     plane.wait_healthy()
-    assert lab.machine(ARBITRATOR).power is Power.OFF
+    assert tuple(machine.name for machine in plane.lab.machines) == MEMBERS
     loses_power(plane)
     plane.wait_healthy()
