@@ -11,6 +11,7 @@ from pathlib import Path
 
 import pytest
 
+from fournines.api.context import open_cluster
 from lab.conftest import on
 from lab.controlplane import ControlPlane, removed_afterwards
 from lab.slow_upload import api_client, api_request, new_image
@@ -60,12 +61,19 @@ def released_lab(folder, commit):
         yield plane
 
 
+def use_queue(plane, node, *message):
+    """Publish the message, or else take one. From 2026.1 on, only OpenStack's own Python has kombu."""
+    release = open_cluster(plane.file).cluster.release
+    search_path = f"PATH=/opt/fournines/openstack/{release}/bin:/usr/bin"
+    return on(plane.lab, node, "env", search_path, "python3", "-c", MESSAGE, *message)
+
+
 def users(plane):
     return on(plane.lab, "ctl1", "mariadb", "-Ne", "SELECT name FROM keystone.local_user").split()
 
 
 def assert_apply_keeps_the_data(plane):
-    lab, content = plane.lab, os.urandom(1 << 20)
+    content = os.urandom(1 << 20)
     image, signed = new_image(plane, VIP)
     api_request(plane, VIP, 9292, "PUT", f"{image}/file", content,
                 {**signed, "Content-Type": "application/octet-stream"})
@@ -73,7 +81,7 @@ def assert_apply_keeps_the_data(plane):
         cursor.execute("CREATE TABLE kept (id INT PRIMARY KEY)")
         cursor.execute("INSERT INTO kept VALUES (7)")
         connection.commit()
-    on(lab, "ctl1", "python3", "-c", MESSAGE, "from before")
+    use_queue(plane, "ctl1", "from before")
 
     applied = plane.run("apply", plane.file)
 
@@ -86,7 +94,7 @@ def assert_apply_keeps_the_data(plane):
     with closing(sql(plane)) as connection, connection.cursor() as cursor:
         cursor.execute("SELECT id FROM kept")
         assert cursor.fetchall() == ((7,),)
-    assert on(lab, "ctl2", "python3", "-c", MESSAGE) == "from before"
+    assert use_queue(plane, "ctl2") == "from before"
 
 
 def assert_it_is_operated_taken_over_and_restored(plane):
@@ -97,7 +105,7 @@ def assert_it_is_operated_taken_over_and_restored(plane):
 
     populate(plane)
     before, has_own_account = data(), "fournines" in users(plane)
-    on(plane.lab, "ctl1", "python3", "-c", MESSAGE, "from before")
+    use_queue(plane, "ctl1", "from before")
     released(plane.file.parent, "backup", "--output", "released.tar.age")
 
     checked = plane.run("verify", plane.file, "--json", "--wait=2m")
@@ -109,7 +117,7 @@ def assert_it_is_operated_taken_over_and_restored(plane):
 
     plane.assert_no_plan()
     assert (data(), "fournines" in users(plane)) == (before, True)
-    assert on(plane.lab, "ctl2", "python3", "-c", MESSAGE) == "from before"
+    assert use_queue(plane, "ctl2") == "from before"
 
     succeed(plane, "lab", "reinstall", *NODES)
     succeed(plane, "restore", "released.tar.age", "--yes")
