@@ -113,7 +113,7 @@ def test_a_lab_is_built_once_and_again_after_a_module_that_destroys_it(tmp_path)
 
     assert re.findall(r"<(.*?)>", done.stdout) == [
         *lab("cloud 2026.1", True, True), *lab("cloud 2026.1"), *lab("controllers 2026.1", True, False),
-        *lab("controllers 2025.1", True, True), *lab("controllers zed", True)]
+        *lab("controllers 2025.1", True), *lab("controllers zed", True)]
 
 
 def test_a_run_adds_its_results_to_the_earlier_ones(tmp_path, monkeypatch):
