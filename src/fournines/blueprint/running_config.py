@@ -7,9 +7,9 @@ it is newer than the unit's main process or has yet to be written.
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
-from fournines.blueprint.contribution import Invariant
+from fournines.blueprint.contribution import Contribution, Invariant
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.predicate import All, Fact, Not, OnExactly, Predicate
 from fournines.blueprint.requests import JsonValue, Request, Run, RunInUnit
@@ -78,9 +78,33 @@ def changed(units: Sequence[str], files: Sequence[NodeFile], reloaded: str = "")
     ``reloaded`` is a file that is touched whenever the unit reads them again. The digests go through stdin,
     because some files contain secrets.
     """
-    sums = "".join(f"{item.sha256}  {item.path}\n" for item in files)
+    sums = _checksums(files)
     return Run(("sh", "-c", _CHANGED, "sh", " ".join(units), *(item.path for item in files)), stdin=sums,
                env={"RELOADED": reloaded} if reloaded else {})
+
+
+def with_final_checksums(part: Contribution) -> Contribution:
+    """Update a layer's ``changed`` probes after the release's options and ``config`` have entered its files.
+    """
+    probes = []
+    for probe in part.probes:
+        if probe.parse is parse_configuration:
+            requests = {node: _for_files(each, part.files[node]) for node, each in probe.requests.items()}
+            probes.append(replace(probe, requests=requests))
+        else:
+            probes.append(probe)
+    return replace(part, probes=tuple(probes))
+
+
+def _for_files(request: Request, files: Sequence[NodeFile]) -> Request:
+    if not isinstance(request, Run):
+        return request
+    by_path = {item.path: item for item in files}
+    return replace(request, stdin=_checksums([by_path[word] for word in request.argv if word in by_path]))
+
+
+def _checksums(files: Sequence[NodeFile]) -> str:
+    return "".join(f"{item.sha256}  {item.path}\n" for item in files)
 
 
 @dataclass(frozen=True, slots=True)

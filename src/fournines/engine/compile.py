@@ -23,6 +23,7 @@ from fournines.blueprint.contribution import (
 from fournines.blueprint.files import NodeDirectory, NodeFile
 from fournines.blueprint.predicate import Predicate
 from fournines.blueprint.resources import Resources
+from fournines.blueprint.running_config import with_final_checksums
 from fournines.blueprint.snapshot import Probe, Snapshot
 from fournines.blueprint.steps import Service, Step
 from fournines.cluster.timers import Timers
@@ -125,9 +126,10 @@ def compile(cluster: Cluster, timers: Timers, secrets: Mapping[str, str],
             layers: Sequence[Layer], joining: frozenset[str] = frozenset()) -> Blueprint:
     """Phase two: merge the layers' contributions and order their steps."""
     site = Site(cluster, timers, secrets, exchange(cluster, timers, layers), joining)
-    parts = {layer.name: tls.with_trust_files(site, config.configured(
-                 site, contributions.for_release(site, layer.contribute(site))))
-             for layer in chosen(cluster, layers)}
+    parts = {}
+    for layer in chosen(cluster, layers):
+        configured = config.configured(site, contributions.for_release(site, layer.contribute(site)))
+        parts[layer.name] = with_final_checksums(tls.with_trust_files(site, configured))
     environment = install.steps(site, parts.values())
     nodes = tuple(node.name for node in cluster.nodes)
     handovers = {unit: steps for part in parts.values() for unit, steps in part.handovers.items()}
