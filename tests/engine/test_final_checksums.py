@@ -20,7 +20,7 @@ def test_the_probes_expect_the_files_that_are_written(tmp_path, example, config)
     file.write_text((EXAMPLES / f"{example}.yaml").read_text() + config)
     blueprint = open_cluster(file).blueprint_with_placeholders()
     written = {item.path: item.sha256 for item in blueprint.files["node1"]}
-    requests = [probe.requests["node1"] for probe in blueprint.probes.values()
+    requests = [probe.requests["node1"] for probe in blueprint.probes
                 if probe.parse is parse_configuration]
 
     assert len(requests) >= 3
