@@ -196,7 +196,7 @@ def removed_afterwards(plane: ControlPlane, *, keep: bool = False) -> Iterator[N
         error.add_note(save_journals(plane))
         raise
     finally:
-        if not keep and plane.file.exists():
+        if not keep:
             down = plane.run("lab", "down", plane.file)
             assert down.code == 0, down.out + down.err
 

@@ -24,10 +24,11 @@ def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[
     kept = os.environ.get("KEEP_LAB")
     folder = Path(kept or tmp_path_factory.mktemp("cloud")).resolve()
     made, built = ControlPlane(folder / "cluster.yaml"), folder / "built"
+    if not built.exists():
+        example = (unpack_release(folder, COMMIT) / "cloud.yaml").read_text()
+        made.file.write_text(example.replace("cluster: cloud", "cluster: upgraded"))
     with removed_afterwards(made, keep=bool(kept)):
         if not built.exists():
-            example = (unpack_release(folder, COMMIT) / "cloud.yaml").read_text()
-            made.file.write_text(example.replace("cluster: cloud", "cluster: upgraded"))
             released(folder, "lab", "up", made.file, timeout_s=3600)
             built.touch()
         yield made
