@@ -94,7 +94,7 @@ def modelled(layer: Layer, gate_s: float = 30.0) -> Layer:
         real = layer.contribute(site)
         services = tuple(replace(each, ready=Gate(All((UnitUp(each.unit), *reaches)), gate_s),
                                  others_ok=None, may_start=None, effective=None, joint_restart=None,
-                                 live_change=None) for each in real.services)
+                                 live_change=None, dependents=()) for each in real.services)
         packages = {node: split(names)[0] for node, names in real.packages.items()}   # no wheels to download
         return Contribution(
             packages, real.directories, real.files, services, before_packages=real.before_packages,

@@ -213,3 +213,5 @@ class Service:
     """The units of a group restart together on each node. Only for those that need no quorum or order."""
     notice: str = ""
     """The ``Step.notice`` of its restart."""
+    dependents: tuple[tuple[str, Predicate], ...] = ()
+    """The units that systemd restarts with it, and when each is ready. A restart awaits those that run."""

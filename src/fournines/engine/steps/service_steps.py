@@ -247,6 +247,8 @@ def _change(layer: str, service: Service, desired: _StartFiles, owned: Mapping[s
         until = replace(ready, holds=All((ready.holds, service.effective)))
         if not for_unit_files:   # an unknown running configuration is no reason to restart
             current = All((current, unless_false(service.effective)))
+    for unit, is_ready in service.dependents:
+        until = replace(until, holds=All((until.holds, When(UnitIn(unit, Phase.UP), is_ready))))
     if service.live_change is not None:
         current = Either((current, _is_live(service.live_change, desired)))
     verb = "reload" if service.on_change is OnChange.RELOAD and not for_unit_files else "restart"

@@ -54,6 +54,8 @@ def services(site: Site) -> tuple[Service, ...]:
                 needs=(CHECK_COROSYNC, authkey.LOAD, watchdog.ARM if guarded else watchdog.DISARM,
                        *arbitrator.needed_by_corosync(site)),
                 live_change=nodelist.live_change(site), starts_last=new,
+                # If Pacemaker is restarted again while it joins, it needs minutes to rejoin.
+                dependents=((artifacts.PACEMAKER_UNIT, health.Online()),),
                 before_last=(nodelist.PURGE, loaded)),
         Service(artifacts.PACEMAKER_UNIT, names, (*artifacts.PACEMAKER_FILES, *cached),
                 Gate(All((health.QUORATE, health.Online())), _READY_S), others_ok=others,
