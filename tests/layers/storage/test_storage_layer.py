@@ -21,7 +21,7 @@ from fournines.cluster.topology import Cluster, Network, Node, Recovery
 from fournines.errors import ClusterFileError
 from fournines.layers.layer import Site
 from fournines.layers.membership.answers import parse_placements
-from fournines.layers.storage import LAYER, artifacts, health, procedures
+from fournines.layers.storage import LAYER, artifacts, departure, health, procedures
 from fournines.layers.storage.invariants import invariants
 from fournines.layers.storage.node import fence_peer
 from fournines.layers.storage.spec import StorageSpec
@@ -55,8 +55,8 @@ def site() -> Site:
     return Site(made, derive(made), {})
 
 
-def seen(one: health.Device, other: health.Device) -> Snapshot:
-    view = Placements(quorate=True, dc="node1", online=NODES, offline=(), placed=())
+def seen(one: health.Device, other: health.Device, *placed: Placed) -> Snapshot:
+    view = Placements(quorate=True, dc="node1", online=NODES, offline=(), placed=placed)
     return Snapshot({node: {health.DEVICES: {"mysql": device, "rabbitmq": USED}, health.BOOT: Boot(()),
                             RESOURCES: view}
                      for node, device in zip(NODES, (one, other), strict=True)}, {})
@@ -256,3 +256,12 @@ def test_a_restart_goes_on_to_the_other_node_when_this_one_could_take_over() -> 
 def test_a_volume_without_a_service_is_mounted_after_its_promotion(site: Site) -> None:
     orders = LAYER.exchange(site.cluster, site.timers).resources.orders
     assert ("ms_drbd_mysql", "p_fs_mysql") in [(each.first, each.then) for each in orders]
+
+
+def test_a_new_replica_counts_as_refused_only_after_pacemaker_has_started_it(site: Site) -> None:
+    _, connected, filled = departure.joining_steps(replace(site, joining=("node2",)), (MYSQL,))
+    alone = replace(NEW, connection="StandAlone")
+    started = seen(USED, alone, Placed(MYSQL.primitive_id, "node2", "Unpromoted"))
+    assert connected.until.holds.evaluate(seen(USED, alone), "node2").truth is False
+    assert connected.until.holds.evaluate(started, "node2").truth is True
+    assert filled.only_if.evaluate(started, "node2").truth is False

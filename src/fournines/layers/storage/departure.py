@@ -8,9 +8,9 @@ from __future__ import annotations
 
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.operation import Work
-from fournines.blueprint.predicate import Either, OnEvery, Test
+from fournines.blueprint.predicate import All, Either, OnEvery, Test
 from fournines.blueprint.requests import NODE_PYTHON, Run
-from fournines.blueprint.resources import JOIN_PACEMAKER
+from fournines.blueprint.resources import JOIN_PACEMAKER, Runs
 from fournines.blueprint.steps import Gate, On, Step
 from fournines.blueprint.volumes import MirroredVolume
 from fournines.errors import Refused
@@ -46,6 +46,8 @@ def joining_steps(site: Site, volumes: tuple[MirroredVolume, ...]) -> tuple[Step
 
 def _steps(volume: MirroredVolume, old: tuple[str, ...], new: tuple[str, ...]) -> tuple[Step, ...]:
     name, talking = volume.name, health.talking(volume)
+    # A device is also StandAlone for a moment while Pacemaker starts it.
+    refused = All((Runs(volume.primitive_id, new), health.fact(volume, "connection", Test.EQ, "StandAlone")))
     listen = Step(
         f"storage: let {name} accept the new replica", On.EACH,
         dict.fromkeys(old, (Run((*NODE_PYTHON, artifacts.SCRIPT, "up", name), timeout_s=120.0),)),
@@ -55,10 +57,11 @@ def _steps(volume: MirroredVolume, old: tuple[str, ...], new: tuple[str, ...]) -
     connected = Step(
         f"storage: wait until the new replica of {name} is connected", On.EACH, dict.fromkeys(new, ()),
         why="Pacemaker starts it", unless=talking, needs=(listen.name, JOIN_PACEMAKER), trailing=True,
-        until=Gate(Either((talking, health.fact(volume, "connection", Test.EQ, "StandAlone"))), CONNECT_S))
+        until=Gate(Either((talking, refused)), CONNECT_S))
     filled = Step(
         f"storage: wait until the new replica of {name} is filled", On.EACH, dict.fromkeys(new, ()),
-        why="until then the volume has only one copy", unless=health.up_to_date(volume), only_if=talking,
+        why="until then the volume has only one copy", unless=health.up_to_date(volume),
+        only_if=health.fact(volume, "connection", Test.NE, "StandAlone"),
         refusal="DRBD refused to connect: see dmesg. If the node's disk kept data that the other lacks, run "
                 f"fournines recover split-brain {name} --discard {new[0]}, then this command again",
         until=Gate(health.up_to_date(volume), COPY_S, health.resync(old)), needs=(connected.name,),
