@@ -6,6 +6,10 @@ import os
 import subprocess
 import sys
 
+import pytest
+
+from fournines.lab.drivers.cgroups import ControlGroup
+
 COMES_AND_GOES = """
 import sys
 from fournines.lab.drivers.cgroups import ControlGroup
@@ -25,3 +29,17 @@ def test_creating_a_group_while_another_is_removed_succeeds(can_host: None) -> N
                                 stderr=subprocess.PIPE, text=True) for node in ("node1", "node2", "node3")]
     said = [process.communicate(timeout=300)[1] for process in started]
     assert said == ["", "", ""]
+
+
+def test_a_group_that_is_created_again_at_once_gets_its_real_time_budget(can_host: None) -> None:
+    group, budgets = ControlGroup(f"budget-{os.getpid()}", "node1"), []
+    for _ in range(10):
+        group.create()
+        try:
+            budgets += [int(file.read_text()) for directory in group.directories
+                        for file in directory.glob("cpu.rt_runtime_us")]
+        finally:
+            group.remove()
+    if not any(budgets):
+        pytest.skip("this host gives control groups no real-time budget")
+    assert all(budgets)

@@ -30,6 +30,7 @@ QUOTA_PERIOD_US = 100_000   # the kernel's default period for a quota
 # of each core: for all labs, one lab and one node.
 V1_AHEAD = (80, 40, 4)
 V1_AHEAD_PERIOD_US = 100_000   # a group that has used its budget waits for the next period
+BUDGET_TIMEOUT_S = 2.0
 MAKE_TIMEOUT_S = 10.0
 REMOVE_TIMEOUT_S = 60.0
 FREEZE_TIMEOUT_S = 60.0
@@ -103,9 +104,8 @@ class ControlGroup:
         """Give the node a real-time scheduling budget."""
         node = mount / self._path
         for directory, percent in zip((mount / TOP, node.parent, node), V1_AHEAD, strict=True):
-            with contextlib.suppress(OSError):   # this kernel needs no budget, or there is none left
-                (directory / "cpu.rt_period_us").write_text(str(V1_AHEAD_PERIOD_US))
-                (directory / "cpu.rt_runtime_us").write_text(str(V1_AHEAD_PERIOD_US * percent // 100))
+            if not _set_budget(directory, percent):
+                return
 
     def freeze(self) -> None:
         """Freeze every process of the node, and wait until all have stopped."""
@@ -196,6 +196,22 @@ class ControlGroup:
         if hierarchy.freezer == "cgroup.freeze":   # that file holds the request; cgroup.events has the state
             return "frozen 1" in (directory / "cgroup.events").read_text()
         return (directory / hierarchy.freezer).read_text().strip() == hierarchy.frozen_word
+
+
+def _set_budget(directory: Path, percent: int) -> bool:
+    """False if this kernel needs no real-time budget, or none is left. Retries, because a removed group
+    keeps its budget until the kernel has freed it."""
+    end = time.monotonic() + BUDGET_TIMEOUT_S
+    while True:
+        try:
+            (directory / "cpu.rt_period_us").write_text(str(V1_AHEAD_PERIOD_US))
+            (directory / "cpu.rt_runtime_us").write_text(str(V1_AHEAD_PERIOD_US * percent // 100))
+        except OSError as problem:
+            if problem.errno != errno.EINVAL or time.monotonic() > end:
+                return False
+            time.sleep(0.005)
+        else:
+            return True
 
 
 def _make(directory: Path) -> None:
