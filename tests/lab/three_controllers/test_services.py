@@ -117,6 +117,7 @@ def test_a_glance_that_cannot_store_images_gets_no_requests(plane: ControlPlane,
 @pytest.fixture
 def ctl3_without_firewall(plane: ControlPlane) -> Iterator[None]:
     """The firewall lets no client reach a member directly."""
+    plane.wait_healthy()
     on(plane.lab, "ctl3", "systemctl", "stop", firewall.UNIT)
     yield
     on(plane.lab, "ctl3", "systemctl", "start", firewall.UNIT)
@@ -126,7 +127,6 @@ def ctl3_without_firewall(plane: ControlPlane) -> Iterator[None]:
 def test_a_glance_with_hung_storage_is_drained_and_finishes_its_uploads(
         plane: ControlPlane) -> None:
     """It has more uploads than workers and still answers health checks. Marking it down would cut them."""
-    plane.wait_healthy()
     signal = ("systemctl", "kill", "--kill-whom=main", "fournines-images", "--signal")
     said = ("journalctl", "--unit=fournines-errands", "--lines=1", "--output=cat")
     begun: list[str] = []
