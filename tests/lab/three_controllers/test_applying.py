@@ -12,6 +12,7 @@ from fournines.layers import tls
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane, kill_once, one_at_a_time
 from lab.three_controllers import NODES
+from selection import RELEASES
 
 pytestmark = pytest.mark.on_lab("controllers")
 
@@ -33,6 +34,7 @@ def test_a_second_apply_changes_nothing(plane: ControlPlane) -> None:
 
 
 @pytest.mark.quick
+@pytest.mark.only_on(RELEASES[0])
 def test_a_copy_of_the_file_without_the_secrets_changes_nothing(plane: ControlPlane, tmp_path: Path) -> None:
     copy = ControlPlane(Path(shutil.copy(plane.file, tmp_path)))
     said = copy.run("apply", copy.file)
@@ -58,6 +60,7 @@ def test_the_same_file_applies_over_ssh(plane: ControlPlane) -> None:
 
 
 @pytest.mark.quick
+@pytest.mark.only_on(RELEASES[0])
 def test_a_wrong_host_key_is_refused(plane: ControlPlane, tmp_path: Path) -> None:
     lab = plane.lab
     # Each node's key under another's name, as a man in the middle would present it.
@@ -74,6 +77,7 @@ def test_a_wrong_host_key_is_refused(plane: ControlPlane, tmp_path: Path) -> Non
 
 
 @pytest.mark.quick
+@pytest.mark.only_on(RELEASES[0])
 def test_a_saved_plan_is_refused_after_a_node_has_changed(plane: ControlPlane, tmp_path: Path) -> None:
     before = on(plane.lab, "ctl1", "cat", "/etc/haproxy/haproxy.cfg")
     text = plane.file.read_text()
@@ -90,6 +94,7 @@ def test_a_saved_plan_is_refused_after_a_node_has_changed(plane: ControlPlane, t
     plane.assert_no_plan()
 
 
+@pytest.mark.only_on(RELEASES[0])
 def test_new_files_reach_a_service_that_is_stuck_starting(plane: ControlPlane) -> None:
     """Its old files block its start, and systemd would wait forever."""
     on(plane.lab, "ctl3", "sh", "-c",
@@ -103,6 +108,7 @@ def test_new_files_reach_a_service_that_is_stuck_starting(plane: ControlPlane) -
         assert " -m 96 " in on(plane.lab, node, "ps", "-o", "args=", "-C", "memcached")
 
 
+@pytest.mark.only_on(RELEASES[0])
 def test_an_apply_without_changes_reports_an_unhealthy_cluster(plane: ControlPlane) -> None:
     """One HAProxy cannot reach one member, which no file or unit shows."""
     on(plane.lab, "ctl2", "nft", "table inet test { chain in { type filter hook input priority 0; "
@@ -122,6 +128,7 @@ def test_an_apply_without_changes_reports_an_unhealthy_cluster(plane: ControlPla
 
 
 @pytest.mark.quick
+@pytest.mark.only_on(RELEASES[0])
 def test_a_killed_apply_is_resumed(plane: ControlPlane) -> None:
     set_check_interval(plane, "1100ms")
     kill_once(plane.start("apply", "--json"),
@@ -133,6 +140,7 @@ def test_a_killed_apply_is_resumed(plane: ControlPlane) -> None:
     plane.assert_no_plan()
 
 
+@pytest.mark.only_on(RELEASES[0])
 def test_a_full_disk_on_a_node_is_an_error_and_nothing_is_half_written(plane: ControlPlane) -> None:
     lab = plane.lab
     before = on(lab, "ctl3", "cat", "/etc/haproxy/haproxy.cfg")

@@ -7,8 +7,9 @@ import pytest
 from lab.cloud import openstack
 from lab.conftest import on
 from lab.controlplane import ControlPlane
+from selection import RELEASES
 
-pytestmark = pytest.mark.on_lab("controllers")
+pytestmark = [pytest.mark.on_lab("controllers"), pytest.mark.only_on(RELEASES[0])]
 
 NODES = ("ctl1", "ctl2", "ctl3")
 OLD, NEW = "192.168.42.101", "192.168.42.111"

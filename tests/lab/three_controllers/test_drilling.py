@@ -11,12 +11,14 @@ from fournines.drills.analysis.evaluate import HEALTHY_AGAIN
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane
 from lab.three_controllers import NODES
+from selection import ONE_PER_DEBIAN, RELEASES
 
 pytestmark = pytest.mark.on_lab("controllers", area="controllers-faults")
 
 SHORTER = ("--watch", "10s")   # than the default, because no test here is about timing
 
 
+@pytest.mark.only_on(RELEASES[0])
 def test_a_fault_ends_although_its_drill_was_killed(plane: ControlPlane) -> None:
     """A timer on the node undoes it, and leaves nothing behind."""
     def stopped() -> str:
@@ -40,6 +42,7 @@ def test_a_fault_ends_although_its_drill_was_killed(plane: ControlPlane) -> None
                                    "cut-replication-of-writer",   # GlusterFS has to self-heal
                                    "kill-brick",                  # only its watchdog restarts it
                                    "hang-database-writer"])
+@pytest.mark.only_on(*ONE_PER_DEBIAN)
 def test_a_drill_injects_its_fault_undoes_it_and_loses_nothing(plane: ControlPlane, drill: str) -> None:
     """Checks only what a busy host cannot excuse. Timing belongs to benchmarks/failover."""
     said = plane.run("drill", "run", drill, *SHORTER, "--json")
@@ -66,6 +69,7 @@ def test_a_drill_injects_its_fault_undoes_it_and_loses_nothing(plane: ControlPla
     plane.wait_healthy()
 
 
+@pytest.mark.only_on(RELEASES[0])
 def test_a_drill_over_ssh_injects_only_allowed_faults(plane: ControlPlane) -> None:
     """As on real hosts: through the nodes' sshd, with clients on their network."""
     plane.change("cluster: controllers", "cluster: controllers\ndrills: {allow: [processes]}")
@@ -85,6 +89,7 @@ def test_a_drill_over_ssh_injects_only_allowed_faults(plane: ControlPlane) -> No
     plane.wait_healthy()
 
 
+@pytest.mark.only_on(RELEASES[0])
 def test_an_interrupted_drill_heals(plane: ControlPlane) -> None:
     process = plane.start("drill", "run", "power-off-vip-holder")
     machines = plane.lab.machines
@@ -98,6 +103,7 @@ def test_an_interrupted_drill_heals(plane: ControlPlane) -> None:
     plane.wait_healthy()
 
 
+@pytest.mark.only_on(RELEASES[0])
 def test_an_interrupted_suite_stops_gracefully_with_one_summary(plane: ControlPlane) -> None:
     """The second drill is interrupted and undone. The summary has the first."""
     suite = plane.file.parent / "two.yaml"

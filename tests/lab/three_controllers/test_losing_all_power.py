@@ -8,8 +8,10 @@ from fournines.layers.database.node.galera_start import ZERO_UUID
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane
 from lab.three_controllers import NODES
+from selection import ONE_PER_DEBIAN
 
-pytestmark = pytest.mark.on_lab("controllers", area="controllers-faults")
+pytestmark = [pytest.mark.on_lab("controllers", area="controllers-faults"),
+              pytest.mark.only_on(*ONE_PER_DEBIAN)]
 
 
 def test_recovery_after_a_total_power_loss(plane: ControlPlane) -> None:

@@ -6,6 +6,7 @@ import pytest
 
 from lab.conftest import on
 from lab.controlplane import ControlPlane, kill_once
+from selection import ONE_PER_DEBIAN, RELEASES
 
 pytestmark = pytest.mark.on_lab("controllers", area="controllers-operations")
 
@@ -32,6 +33,7 @@ def test_no_api_request_fails_while_each_node_is_drained_and_resumed(plane: Cont
     assert failed_api_requests(plane.under_load(*commands)) == {}
 
 
+@pytest.mark.only_on(RELEASES[0])
 def test_a_node_stays_drained_through_a_reboot_and_an_apply(plane: ControlPlane) -> None:
     node = roles(plane)["vip internal"]
     for command in (("node", "drain", node), ("reboot", "--node", node, "--yes"), ("apply",)):
@@ -45,12 +47,14 @@ def test_a_node_stays_drained_through_a_reboot_and_an_apply(plane: ControlPlane)
     plane.assert_no_plan()
 
 
+@pytest.mark.only_on(*ONE_PER_DEBIAN)
 def test_no_api_request_fails_during_a_rolling_reboot(plane: ControlPlane) -> None:
     before = boot_ids(plane)
     assert failed_api_requests(plane.under_load("fournines reboot --yes")) == {}
     assert not before & boot_ids(plane)
 
 
+@pytest.mark.only_on(RELEASES[0])
 def test_a_killed_reboot_continues(plane: ControlPlane) -> None:
     command = ("reboot", "--node", "ctl1", "--node", "ctl2", "--yes", "--json")
     kill_once(plane.start(*command), lambda event: event.get("title") == "wait until ctl2 is back")

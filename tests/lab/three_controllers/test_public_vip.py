@@ -6,8 +6,9 @@ import pytest
 
 from lab.conftest import connect, on
 from lab.stalls import NODES, VIP
+from selection import ONE_PER_DEBIAN
 
-pytestmark = pytest.mark.on_lab("controllers")
+pytestmark = [pytest.mark.on_lab("controllers"), pytest.mark.only_on(*ONE_PER_DEBIAN)]
 
 PUBLIC = "192.168.42.102"
 

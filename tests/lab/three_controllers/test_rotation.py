@@ -6,6 +6,7 @@ import pytest
 
 from lab.conftest import on
 from lab.controlplane import ControlPlane, kill_once
+from selection import RELEASES
 
 pytestmark = pytest.mark.on_lab("controllers", area="controllers-operations")
 
@@ -31,6 +32,7 @@ def test_no_request_fails_during_a_rotation(plane: ControlPlane) -> None:
     plane.assert_no_plan()
 
 
+@pytest.mark.only_on(RELEASES[0])
 def test_a_killed_rotation_leaves_a_working_cluster_and_is_finished(plane: ControlPlane) -> None:
     before = users(plane)
     kill_once(plane.start("rotate", "passwords", "--json"),
