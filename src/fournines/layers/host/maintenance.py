@@ -15,9 +15,10 @@ from fournines.findings import Severity
 from fournines.layers.layer import Site
 
 BOOT_ID = "host.boot_id"
-# Through a timer, so that the reply gets out before the connection is closed.
-REBOOT = Run(("systemd-run", "--quiet", "--on-active=1", "--timer-property=AccuracySec=100ms",
-              "systemctl", "reboot"))
+# Through a timer, so that the reply gets out before the connection is closed. systemd refuses the timer if an
+# interrupted run has already begun the reboot.
+REBOOT = Run(("sh", "-c", ("systemd-run --quiet --on-active=1 --timer-property=AccuracySec=100ms "
+                           'systemctl reboot || [ "$(systemctl is-system-running)" = stopping ]')))
 
 
 def invariant(nodes: tuple[str, ...]) -> Invariant:
