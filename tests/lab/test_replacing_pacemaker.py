@@ -28,12 +28,13 @@ def test_each_side_of_the_drbd_pair_is_replaced_in_turn(plane: ControlPlane) -> 
     on(plane.lab, first, "mariadb", "-e", "CREATE TABLE fournines_drill.kept (word CHAR(9) PRIMARY KEY); "
                                           "INSERT INTO fournines_drill.kept VALUES ('original')")
 
-    plane.under_load(*replacing(first))
-    corosync = started(plane, first)
-    address = str(plane.lab.status().machines[int(second[-1]) - 1].addresses["replication"])
-    plane.under_load(*replacing(second, readdress=(f"'{address}}}'", "'10.0.42.50}'")))
+    # node2 has the network's highest address, so moving it would move the lab's clients.
+    new_address = {"node1": ("10.0.42.100", "10.0.42.50")}
+    for node, survivor in ((first, second), (second, first)):
+        corosync = started(plane, survivor)
+        plane.under_load(*replacing(node, readdress=new_address.get(node)))
+        assert started(plane, survivor) == corosync
 
     assert plane.holder("database") == first
     assert on(plane.lab, first, "mariadb", "-N", "-e", "SELECT word FROM fournines_drill.kept") == "original"
-    assert started(plane, first) == corosync
     plane.assert_no_plan()

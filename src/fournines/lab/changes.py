@@ -51,7 +51,8 @@ def check_followable(cluster: Cluster, layout: Layout, nodes: Sequence[Node],
     """Raises ``LabError`` if the networks have changed, or if another running machine has an address that one
     of these nodes is to get."""
     if layout.networks != segments(cluster) or Fabric(cluster, layout.cabled).changed_networks():
-        raise LabError(f"lab {cluster.name} was created for other networks than the file has now",
+        raise LabError(f"lab {cluster.name} was created for other networks than the file has now, or with "
+                       "another highest free address, which its clients use",
                        hint=_REBUILD)
     desired = {address: node.name for node in nodes for address in _addresses(node).values()}
     for name, made in layout.machines.items():
