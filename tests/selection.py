@@ -2,7 +2,8 @@
 
 A lab test is long unless it is marked ``quick``. A test without a lab is quick unless it is marked ``long``
 or is in ``REAL_TIME``. Tests of the labs in ``BY_RELEASE`` and of ``machines`` run on every release, or on
-those that ``only_on`` names, and are quick on the default release only.
+those that ``only_on`` names, and are quick on the default release only. A slow test of Fournines' own logic
+names only the default release.
 """
 
 from __future__ import annotations

@@ -11,6 +11,7 @@ import pytest
 from fournines.lab.drivers.driver import Power
 from lab.controlplane import ControlPlane
 from lab.foreign_cloud.member import Member, finish, member_of, read_until, rows_of
+from selection import RELEASES
 
 pytestmark = pytest.mark.on_lab("controllers", area="foreign-controllers")
 
@@ -30,6 +31,7 @@ def test_it_measures_what_the_catalog_has(member: Member, cloud: str) -> None:
     assert member.openstack(cloud, "image", "list") == []
 
 
+@pytest.mark.only_on(RELEASES[0])
 def test_with_all_controllers_off_the_verdict_is_broken(plane: ControlPlane, member: Member) -> None:
     until_done = "until [ -e done ]; do sleep 1; done"
     with member.observe("app", "--within", "8s", "--during", until_done) as process:
@@ -46,6 +48,7 @@ def test_with_all_controllers_off_the_verdict_is_broken(plane: ControlPlane, mem
     assert member.openstack("app", "image", "list") == []
 
 
+@pytest.mark.only_on(RELEASES[0])
 def test_a_power_drill_over_ssh_and_redfish(plane: ControlPlane, monkeypatch: pytest.MonkeyPatch) -> None:
     """This cluster has no Pacemaker. The drill knows only what the file and the SSH configuration say."""
     lab, text = plane.lab, plane.file.read_text()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 import uuid
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -93,6 +94,12 @@ def test_an_image_is_readable_on_every_node(plane: ControlPlane) -> None:
 DROP_INS = "/run/systemd/system/glance-api.service.d"
 READ_ONLY = f"printf '[Service]\\nReadOnlyPaths=/var/lib/glance\\n' > {DROP_INS}/zz-read-only.conf"
 ANEW = "systemctl daemon-reload && systemctl restart glance-api"
+SIGNAL_MOUNT = ("systemctl", "kill", "--kill-whom=main", "fournines-images", "--signal")
+
+
+def last_check(plane: ControlPlane) -> str:
+    """The last line that ctl3's synthetic checks have logged."""
+    return on(plane.lab, "ctl3", "journalctl", "--unit=fournines-errands", "--lines=1", "--output=cat")
 
 
 @pytest.mark.parametrize(("fault", "undo", "why"), [
@@ -105,8 +112,7 @@ def test_a_glance_that_cannot_store_images_gets_no_requests(plane: ControlPlane,
     """It can still list images."""
     plane.wait_healthy()
     on(plane.lab, "ctl3", "sh", "-c", fault)
-    said = ("sh", "-c", "journalctl --unit=fournines-errands --lines=1 --output=cat")
-    eventually(lambda: on(plane.lab, "ctl3", *said).endswith(why), "found out")
+    eventually(lambda: last_check(plane).endswith(why), "found out")
     asked = "exec 3<>/dev/tcp/192.168.42.13/9201 && echo glance >&3 && timeout 5 cat <&3"
     assert on(plane.lab, "ctl3", "bash", "-c", asked) == "0%"
     on(plane.lab, "ctl3", "sh", "-c", undo)
@@ -123,25 +129,39 @@ def ctl3_without_firewall(plane: ControlPlane) -> Iterator[None]:
     on(plane.lab, "ctl3", "systemctl", "start", firewall.UNIT)
 
 
+@pytest.mark.only_on("2026.1", "2025.1")
+def test_uploads_avoid_a_glance_with_hung_storage(plane: ControlPlane) -> None:
+    plane.wait_healthy()
+    on(plane.lab, "ctl3", *SIGNAL_MOUNT, "STOP")
+    try:
+        eventually(lambda: last_check(plane).endswith("images does not answer"), "found out")
+        time.sleep(3)   # HAProxy's agent checks run every second
+        with ThreadPoolExecutor() as clients:
+            uploads = [clients.submit(uploaded_slowly, plane, "192.168.42.101", lambda image: None)
+                       for _ in NODES]
+    finally:
+        on(plane.lab, "ctl3", *SIGNAL_MOUNT, "CONT")
+    assert [each.result() for each in uploads] == ["active"] * len(NODES)
+
+
+@pytest.mark.only_on("zed")   # without its wrapper, the uploads block Glance's worker
 @pytest.mark.usefixtures("ctl3_without_firewall")
 def test_a_glance_with_hung_storage_is_drained_and_finishes_its_uploads(
         plane: ControlPlane) -> None:
     """It has more uploads than workers and still answers health checks. Marking it down would cut them."""
-    signal = ("systemctl", "kill", "--kill-whom=main", "fournines-images", "--signal")
-    said = ("journalctl", "--unit=fournines-errands", "--lines=1", "--output=cat")
     begun: list[str] = []
     with ThreadPoolExecutor() as clients:
-        on(plane.lab, "ctl3", *signal, "STOP")
+        on(plane.lab, "ctl3", *SIGNAL_MOUNT, "STOP")
         try:
             uploads = [clients.submit(uploaded_slowly, plane, "192.168.42.13", begun.append)
                        for _ in range(3)]
             eventually(lambda: len(begun) == len(uploads), "all under way")
-            eventually(lambda: on(plane.lab, "ctl3", *said).endswith("images does not answer"), "found out")
+            eventually(lambda: last_check(plane).endswith("images does not answer"), "found out")
             with connect(plane.lab, "192.168.42.13", 9292) as asking:
                 asking.sendall(b"GET /healthcheck HTTP/1.0\r\n\r\n")
                 assert b" 200 " in asking.recv(100)
         finally:
-            on(plane.lab, "ctl3", *signal, "CONT")
+            on(plane.lab, "ctl3", *SIGNAL_MOUNT, "CONT")
     assert [each.result() for each in uploads] == ["active"] * 3
 
 
