@@ -275,8 +275,7 @@ def one_at_a_time(events: list[Event], step: str) -> bool:
 def kill_once(process: subprocess.Popen[str], seen: Callable[[Event], bool]) -> None:
     """Kill a running ``apply --json`` at the first event for which ``seen`` is true."""
     assert process.stdout is not None
-    for line in process.stdout:
-        if line.startswith("{") and seen(json.loads(line)):
-            break
+    was_seen = any(line.startswith("{") and seen(json.loads(line)) for line in process.stdout)
     process.kill()
-    process.communicate()
+    _, errors = process.communicate()
+    assert was_seen, f"the command ended before the event at which it was to be killed:\n{errors}"
