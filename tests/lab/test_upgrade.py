@@ -1,4 +1,4 @@
-"""``upgrade`` on the three-controller example, with Debian's own packages and maintainer scripts.
+"""``reboot`` and ``upgrade`` of three controllers, with Debian's own packages and maintainer scripts.
 
 HAProxy goes from the older version in the archive to the newer one. Where the archive has a single version,
 the newer one is a rebuild with a higher number.
@@ -42,6 +42,19 @@ def newer(plane: ControlPlane, archive: Archive, package: str) -> Path:
     return deb if installed in archive.versions(package)[1:] else rebuilt(deb, f"{installed}+b1")
 
 
+def failed_api_requests(plane: ControlPlane, command: str) -> dict[str, int]:
+    """With ``-s``, this prints the failed requests of every path."""
+    failed = plane.under_load(command)
+    print(f"\n{command}: failed requests: {failed}")
+    assert "Keystone token" in failed
+    return {path: count for path, count in failed.items()
+            if count and path.startswith(("Keystone", "Glance", "image"))}
+
+
+def test_a_rolling_reboot_fails_no_api_request(plane):
+    assert failed_api_requests(plane, "fournines reboot --yes") == {}
+
+
 def test_an_upgrade_under_load_restarts_what_uses_the_packages(plane, archive):
     offer(plane.lab.machines, [newer(plane, archive, package) for package in UNITS])
     old = {package: version(plane, "ctl1", package) for package in UNITS}
@@ -51,9 +64,8 @@ def test_an_upgrade_under_load_restarts_what_uses_the_packages(plane, archive):
     assert shown.code == 2, shown.out + shown.err
     assert all(f"{package} {before} -> " in shown.out for package, before in old.items())
 
-    failed = plane.under_load("fournines upgrade --yes")
+    assert failed_api_requests(plane, "fournines upgrade --yes") == {}
 
-    assert failed["Keystone token"] == 0, failed
     assert not [node for node in NODES for package in UNITS if version(plane, node, package) == old[package]]
     kept = {unit for (node, unit), run in started.items() if invocation(plane, node, unit) == run}
     assert kept == {"memcached"}
