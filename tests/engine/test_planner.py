@@ -120,10 +120,19 @@ async def test_a_unit_stuck_in_its_start_gets_new_files_and_starts_again(world: 
         "store: reconfigure store.service while it starts", (
             "systemctl stop store.service", "write /etc/store/store.conf (0644 root:root)",
             "run systemctl start --no-block store.service"))
-    del world.nodes["ctl1"].files["/var/lib/fournines/started/store.service.json"]
     as_it_is = await world.plan(make_blueprint())
     assert [action.step for action in as_it_is.actions if action.node == "ctl1"] == [
         "store: start store.service", "front: start front.service"]
+
+
+async def test_a_starting_unit_without_a_stamp_is_awaited_and_then_restarted(world: World) -> None:
+    """An update of ovn-host stops ovn-controller, and systemd starts it again while the upgrade plans."""
+    await built(world)
+    world.nodes["ctl1"].units["store.service"] = FakeUnit("activating", "auto-restart", "enabled")
+    del world.nodes["ctl1"].files["/var/lib/fournines/started/store.service.json"]
+    plan = await world.plan(make_blueprint())
+    assert [action.step for action in plan.actions if action.step.startswith("store")] == [
+        "store: start store.service", "store: restart store.service"]
 
 
 async def test_nodes_of_another_secret_store_block_the_plan(world: World) -> None:
