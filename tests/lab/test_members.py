@@ -10,7 +10,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from lab.conftest import on
+from lab.conftest import eventually, on
 from lab.controlplane import EXAMPLE, ControlPlane, kill_once, up_and_applied
 
 IMAGE = "/var/lib/glance/images/before"
@@ -43,6 +43,11 @@ def assert_has_a_brick(plane: ControlPlane, node: str) -> None:
     plane.assert_no_plan()
 
 
+def wait_until_allowed(plane: ControlPlane, *command: str) -> None:
+    """A node's removal or replacement is refused until the others have noticed its loss."""
+    eventually(lambda: plane.run(*command, "--dry-run").code == 2, f"{shlex.join(command)} is allowed")
+
+
 def test_the_first_controller_is_recognised_and_replaced(plane: ControlPlane) -> None:
     plane.under_load("fournines lab reinstall ctl1",
                      "fournines apply 2>&1 | grep 'fournines node replace ctl1'",
@@ -54,6 +59,7 @@ def test_the_first_controller_is_recognised_and_replaced(plane: ControlPlane) ->
 def test_a_replacement_at_a_new_address_finishes_after_being_killed_twice(plane: ControlPlane) -> None:
     plane.change("42.12", "42.22")
     assert plane.run("lab", "reinstall", "ctl2").code == 0
+    wait_until_allowed(plane, "node", "replace", "ctl2")
     for step in ("messaging: forget the broker of ctl2", "database: start mariadb.service"):
         kill_once(plane.start("node", "replace", "ctl2", "--yes", "--json"),
                   lambda event, step=step: event["event"] == "ActionBegan" and event["step"] == step)
@@ -74,6 +80,7 @@ def test_five_shrink_to_three_without_a_dead_one_and_one_that_has_a_brick(plane:
     plane.change(first, "")
     plane.change(entry(5), "")
     assert "fournines node remove ctl1 ctl5" in plane.run("apply").err
+    wait_until_allowed(plane, "node", "remove", "ctl1", "ctl5")
     done = plane.run("node", "remove", "ctl1", "ctl5", "--yes")
     assert done.code == 0, done.out + done.err
     assert_has_a_brick(plane, "ctl4")
