@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import itertools
 import subprocess
+from types import SimpleNamespace
 
 import pytest
 
@@ -41,6 +43,21 @@ def test_reordered_controllers_get_no_fourth_brick(monkeypatch) -> None:
     with pytest.raises(SystemExit, match="restore their order"):
         images_bricks.add("v", [f"127.0.0.{each}:/b" for each in "412"])
     assert changes == []
+
+
+def test_a_command_that_waited_long_for_a_lost_peer_is_retried(monkeypatch) -> None:
+    now, codes = [0.0], itertools.chain([1, 0], itertools.repeat(1))
+
+    def run(argv, **_):
+        now[0] += 2 * images_bricks.RETRY_S
+        return subprocess.CompletedProcess(argv, next(codes), "success", "Another transaction is in progress")
+
+    monkeypatch.setattr(subprocess, "run", run)
+    clock = SimpleNamespace(monotonic=lambda: now[0], sleep=lambda _: None)
+    monkeypatch.setattr(images_bricks, "time", clock)
+    assert images_bricks.gluster("volume", "remove-brick") == "success"
+    with pytest.raises(SystemExit, match="Another transaction"):
+        images_bricks.gluster("volume", "remove-brick")
 
 
 def test_a_peer_that_is_known_by_name_is_kept(monkeypatch) -> None:

@@ -80,7 +80,8 @@ def forget(site: Site, departure: Departure) -> Work:
     survive = QueuesSurvive(members.names)
     stopped = (Invariant(f"the former broker of {name} does not run",
                          Not(OnAny(members.staying, Surely(Fact(health.BROKER, "running", Test.HAS, name)))),
-                         "power the former machine off, or make it reachable")
+                         "power the former machine off, or make it reachable; if it has only just gone, "
+                         "try again in a minute")
                for name in members.names if name not in departure.running)
     work = Work(probes=(Probe(PLACEMENT, asked, parse_placement),), requires=(
         members.majority("RabbitMQ", health.SERVES), *stopped,

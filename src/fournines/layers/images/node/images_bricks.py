@@ -16,17 +16,20 @@ import sys
 import time
 from contextlib import suppress
 
-RETRY_S = 60.0   # a peer that was just probed refuses commands until it is connected to all others
+# A peer that was just probed refuses commands until it is connected to all others. The time counts from the
+# first failure, because a command that was sent to a lost peer fails only when TCP gives up.
+RETRY_S = 60.0
 
 
 def gluster(*words: str) -> str:
     """The command's output. Ends the script with its error if it keeps failing."""
-    deadline = time.monotonic() + RETRY_S
+    deadline = None
     while True:
         done = subprocess.run(["gluster", "--mode=script", *words], capture_output=True, text=True,
                               check=False)
         if done.returncode == 0:
             return done.stdout
+        deadline = deadline or time.monotonic() + RETRY_S
         if time.monotonic() > deadline:
             sys.exit(f"gluster {' '.join(words)}: {(done.stderr or done.stdout).strip()}")
         time.sleep(2)
