@@ -53,6 +53,7 @@ class StoreSpec:
     line: str = "size = 1"
     owner: str = "us"
     gate_s: float = 5.0
+    starts_last: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,7 +74,8 @@ def store(site: Site) -> Contribution:
             NodeFile("/etc/store/owner", spec.owner.encode(), claims=True),
             NodeFile("/etc/store/key", PASSWORD.encode(), 0o600, secret=True))),
         services=(Service(STORE_UNIT, NODES, ("/etc/store/store.conf", "/etc/store/key"),
-                          ready=Gate(ready, spec.gate_s), others_ok=OnOthers(NODES, ready)),),
+                          ready=Gate(ready, spec.gate_s), others_ok=OnOthers(NODES, ready),
+                          starts_last=spec.starts_last),),
         steps=(Step("store: make the account", On.FIRST, {node: (MAKE_ACCOUNT,) for node in NODES},
                     why="the front logs in with it", unless=OnAny(NODES, Fact("store.account")),
                     only_if=ready, refusal="bring the store back", needs=(f"store: start {STORE_UNIT}",)),),

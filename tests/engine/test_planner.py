@@ -133,6 +133,8 @@ async def test_a_starting_unit_without_a_stamp_is_awaited_and_then_restarted(wor
     plan = await world.plan(make_blueprint())
     assert [action.step for action in plan.actions if action.step.startswith("store")] == [
         "store: start store.service", "store: restart store.service"]
+    while_it_joins = await world.plan(make_blueprint(StoreSpec(starts_last=("ctl1",))))
+    assert "store: restart store.service" not in [action.step for action in while_it_joins.actions]
 
 
 async def test_nodes_of_another_secret_store_block_the_plan(world: World) -> None:

@@ -251,8 +251,12 @@ def _change(layer: str, service: Service, desired: _StartFiles, owned: Mapping[s
         until = replace(until, holds=All((until.holds, When(UnitIn(unit, Phase.UP), is_ready))))
     if service.live_change is not None:
         current = Either((current, _is_live(service.live_change, desired)))
-    # No other step stamps a member that is starting with the right files. The start step waits for it first.
-    unstamped = Surely(All((UnitIn(service.unit, Phase.BETWEEN), desired.written, Not(desired.stamped))))
+    running: Predicate = UnitIn(service.unit, Phase.UP)
+    # No other step stamps a member that is starting with the right files. Its restart is safe only after the
+    # start step has waited for it, and that step leaves out the members that start last.
+    if not service.starts_last:
+        unstamped = Surely(All((UnitIn(service.unit, Phase.BETWEEN), desired.written, Not(desired.stamped))))
+        running = Either((running, unstamped))
     verb = "reload" if service.on_change is OnChange.RELOAD and not for_unit_files else "restart"
     return Step(
         restart_of(layer, service.unit) + (" for its unit files" if for_unit_files else ""), On.ROLLING,
@@ -261,7 +265,7 @@ def _change(layer: str, service: Service, desired: _StartFiles, owned: Mapping[s
          for node, items in owned.items()},
         why="it runs with an outdated configuration; the other members keep serving"
             + (f"; each node restarts its units of {service.group} together" if service.group else ""),
-        unless=When(Either((UnitIn(service.unit, Phase.UP), unstamped)), current),
+        unless=When(running, current),
         only_if=All(preconditions) if preconditions else None,
         refusal=f"bring the other members back first (fournines status), then apply again; "
                 f"{service.unit} is unchanged" + (f"; {service.refusal}" if service.refusal else ""),
