@@ -66,6 +66,8 @@ class Listener:
     """The domains for whose users ``repeatable_post``, a login, waits for a directory."""
     calls_outside: bool = False
     """Whether requests wait for a server outside the cluster, so that a retry would only wait again."""
+    takes_uploads: bool = False
+    """Whether a member may refuse a large request and close the connection without reading the body."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -77,8 +77,9 @@ def test_keystone_loads_saml_schemas_on_first_use(plane: ControlPlane) -> None:
 def test_a_refused_upload_gets_its_answer(plane: ControlPlane) -> None:
     """The body is larger than the sockets' buffers, so HAProxy must read it after Glance has closed."""
     with new_member(plane) as member:
-        body = (bytes(1 << 20) for _ in range(100))
-        assert member.send("PUT", GLANCE, f"/v2/images/{uuid.uuid4()}/file", body).status == 404
+        for _ in range(15):   # through each controller, and a lost response is a race
+            body = (bytes(1 << 20) for _ in range(100))
+            assert member.send("PUT", GLANCE, f"/v2/images/{uuid.uuid4()}/file", body).status == 404
 
 
 @pytest.mark.quick

@@ -10,6 +10,7 @@ import sys
 from dataclasses import replace
 from pathlib import Path
 
+import pytest
 import real_haproxy
 
 from fournines.cluster.identity import IdentityFile
@@ -40,13 +41,13 @@ def write(site: Site, folder: Path, stage: str) -> None:
                 item.content)
 
 
-def prepare(site: Site, folder: Path) -> None:
+def prepare(site: Site, folder: Path, takes_uploads: bool) -> None:
     # A long recovery target, so that a busy host fails no health check.
     cluster = replace(site.cluster, tls=Tls(Stage.REQUIRE, Stage.REQUIRE), recovery=Recovery(120.0))
     timers = derive(cluster)
     store = open_store(folder / "secrets.age", IdentityFile(folder / "identity", may_create=True))
-    exchange = replace(site.exchange, listeners=tuple(each for each in site.exchange.listeners
-                                                      if each.name == "keystone"))
+    (keystone,) = (each for each in site.exchange.listeners if each.name == "keystone")
+    exchange = replace(site.exchange, listeners=(replace(keystone, takes_uploads=takes_uploads),))
     for name, stage in (*Stage.__members__.items(), ("RENEWED", Stage.REQUIRE)):
         if name == "RENEWED":
             store.renew_certificates(tls.needs(cluster))
@@ -55,9 +56,10 @@ def prepare(site: Site, folder: Path) -> None:
 
 
 @real_haproxy.needed
-def test_no_request_fails_while_tls_is_turned_on_or_renewed(example_site: Site, tmp_path_factory) -> None:
+@pytest.mark.parametrize("takes_uploads", [False, True])
+def test_no_request_fails_while_tls_is_turned_on_or_renewed(example_site, tmp_path_factory, takes_uploads):
     folder = tmp_path_factory.mktemp("tls")   # a socket's path must be short
-    prepare(example_site, folder)
+    prepare(example_site, folder, takes_uploads)
     done = subprocess.run([str(shutil.which("unshare")), "--net", sys.executable, SCENE, folder], text=True,
                           capture_output=True, timeout=240, check=False)
     assert done.returncode == 0, done.stderr

@@ -28,7 +28,7 @@ from fournines.layers.api import (
     stray_keys,
     upload_room,
 )
-from fournines.layers.api.services import chosen, scratch
+from fournines.layers.api.services import chosen, glance, scratch
 from fournines.layers.api.services.logins import compute_user, openid
 from fournines.layers.api.services.service import ApiService
 from fournines.layers.api.spec import ApiSpec
@@ -63,7 +63,7 @@ def _listeners(cluster: Cluster, service: ApiService, members: tuple[str, ...]) 
     yield Listener(service.name, vip, service.port, "api", members, check_path=service.check_path,
                    unit=service.unit, repeatable_post=service.repeatable_post, agent_port=agent_check.PORT,
                    at_once=service.wsgi.at_once(cluster) if service.wsgi else 0, public=True,
-                   website=service.website,
+                   website=service.website, takes_uploads=service.port == glance.PORT,
                    ldap_domains=ldap_domains if service.port == settings.IDENTITY_PORT else ())
     for each in service.frontends:
         yield Listener(each.name, vip, each.port, "api", members, check_path=each.check_path, unit=each.unit,

@@ -168,7 +168,7 @@ def _local(site: Site, listener: Listener, node: Node, options: Line) -> Iterato
     name, kind = f"{listener.name}_local", f"haproxy.{listener.kind}"
     yield ("bind", f"{node.management}:{tls.backend_port(listener.port)}", *options, "ssl",
            "crt", NODE.certificate)
-    yield ("mode", "tcp")
+    yield from _local_mode(listener)
     yield ("no", "log")
     yield _tunnel_timeout(site, "client")
     yield _tunnel_timeout(site, "server")
@@ -178,6 +178,18 @@ def _local(site: Site, listener: Listener, node: Node, options: Line) -> Iterato
     yield ("server", node.name, f"{node.management}:{listener.port}", "check",
            "inter", f"{site.timers.ms(f'{kind}.inter')}ms", "fall", 1, "rise", 1,
            "observe", "layer4", "error-limit", 1, "on-error", "mark-down")
+
+
+def _local_mode(listener: Listener) -> Iterator[Line]:
+    """In TCP mode, the reset that follows a refused upload can discard the response. HTTP mode keeps it."""
+    if not listener.takes_uploads:
+        yield ("mode", "tcp")
+        return
+    yield ("mode", "http")
+    # The other HAProxy's retries rely on a handshake for each request, and on no response from a dead API.
+    yield ("option", "httpclose")
+    for status in (502, 503):
+        yield ("errorfile", status, "/dev/null")
 
 
 def _tunnel_timeout(site: Site, side: str) -> Line:
