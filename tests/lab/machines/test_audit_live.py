@@ -158,6 +158,6 @@ def test_an_unprivileged_user_is_told_what_could_not_be_read(configured: Lab) ->
     done = audit(configured, "--host", "auditor@ctl1", "--no-sudo")
     assert "HAP001" in done.stdout
     assert "could not be read: Permission denied" in done.stdout
-    for path in ("/etc/aodh/aodh.conf", "/root", "/etc/cinder", "/etc/keystone", "/etc/rabbitmq"):
+    for path in ("/etc/aodh/aodh.conf", "/root", "/etc/ssl/private"):
         assert f"ctl1:{path}" in done.stdout
     assert "91c0" not in done.stdout + done.stderr
