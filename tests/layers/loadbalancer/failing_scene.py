@@ -1,5 +1,5 @@
 """Runs three simulated Keystones with their synthetic checks behind HAProxy in a network namespace, for
-test_failing.py. A client keeps listing users. Argument: the configuration, with the checks' settings in
+test_failing.py. A client keeps deleting users. Argument: the configuration, with the checks' settings in
 folders beside it. Prints the client's results for each phase, as [seconds, status, member]."""
 
 from __future__ import annotations
@@ -38,16 +38,19 @@ class Keystone(Player):
         fails = self.path == BUG or (me in Keystone.ill and self.path != "/healthcheck")
         self.say(500 if fails else 404 if self.path == NOTHING else 200, me.encode())
 
+    def do_DELETE(self) -> None:
+        self.do_GET()
+
     def do_POST(self) -> None:
         self.rfile.read(int(self.headers["Content-Length"]))
         self.say(201, TOKEN, {"X-Subject-Token": "t1"})
 
 
 def ask(path: str) -> tuple[int, str]:
-    """The status, and the server that responded."""
+    """The status, and the server that responded. HAProxy would retry a failed GET on another server."""
     asked = http.client.HTTPConnection("127.42.0.101", 5000, timeout=10)
     try:
-        asked.request("GET", path)
+        asked.request("DELETE", path)
         answer = asked.getresponse()
         return answer.status, answer.read().decode()
     finally:

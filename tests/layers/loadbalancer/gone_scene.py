@@ -14,9 +14,8 @@ from collections import Counter
 from pathlib import Path
 from typing import ClassVar
 
-from stage import Player, haproxy, listen
+from stage import MEMBERS, VIP, Player, haproxy, listen
 
-MEMBERS = ("127.42.0.11", "127.42.0.12", "127.42.0.13")
 LEAVING = 20
 
 
@@ -35,7 +34,8 @@ class Keystone(Player):
 
 
 def ask(path: str) -> http.client.HTTPConnection:
-    asked = http.client.HTTPConnection("127.42.0.101", 5000, timeout=60)
+    """From the management network, because a tenant cannot take all slots."""
+    asked = http.client.HTTPConnection(VIP, 5000, timeout=60, source_address=(VIP, 0))
     asked.request("GET", path)
     return asked
 

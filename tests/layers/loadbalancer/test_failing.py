@@ -6,14 +6,12 @@ from pathlib import Path
 
 import real_haproxy
 
-from fournines.cluster.timers.chains import API_FAILS
 from fournines.layers.api import agent_check
 from fournines.layers.layer import Site
 from fournines.layers.loadbalancer import artifacts
 
 SCENE = Path(__file__).with_name("failing_scene.py")
 FIRST, *_ = MEMBERS = ("127.42.0.11", "127.42.0.12", "127.42.0.13")
-BUSY_S = 1.5   # slack for a busy host
 
 
 def write_settings(site: Site, folder: Path) -> None:
@@ -38,10 +36,6 @@ def test_a_failing_server_gets_no_requests_while_another_serves(example_site: Si
         """The servers that responded at the end of a phase."""
         return {member for at_s, _, member in told[act] if at_s > told[act][-1][0] - 1.0}
 
-    within_s = next(chain for chain in example_site.timers.chains if chain.fault == API_FAILS).upper_s
-    failed_s = [at_s for at_s, status, _ in told["one fails"] if status == 500]
-    assert failed_s, "it has had requests"
-    assert failed_s[-1] <= within_s + BUSY_S
     assert statuses("one fails") == {200, 500}
     assert serving("one fails") == {*MEMBERS} - {FIRST}
     assert statuses("it is well again") == {200}

@@ -253,7 +253,7 @@ def _safe_retries(listener: Listener) -> Iterator[Line]:
 
 def _abort_on_close(listener: Listener) -> Iterator[Line]:
     """4.2 abortonclose: drop a queued request whose client has left. Otherwise the servers work on abandoned
-    requests while the clients behind them time out too."""
+    requests while the clients behind them time out too. HAProxy 2.6 misses those from a side queue."""
     if listener.at_once:
         yield ("option", "abortonclose")
 
