@@ -149,8 +149,10 @@ class Proxy:
     @property
     def only_terminates_tls(self) -> bool:
         """Whether it passes TLS connections on to one server at its own address, as stunnel would. It
-        balances nothing: its clients have the checks and timeouts."""
-        return self.mode == "tcp" and len(self.servers) == 1 and bool(self.binds) and all(
+        balances nothing: its clients have the checks and timeouts. In HTTP mode, it must close the
+        connection when its server is down, as in TCP mode."""
+        is_transparent = self.mode == "tcp" or self.setting("errorfile", "503", "/dev/null") is not None
+        return is_transparent and len(self.servers) == 1 and bool(self.binds) and all(
             "ssl" in bind.options and bind.address == self.servers[0].address for bind in self.binds)
 
     @cached_property
