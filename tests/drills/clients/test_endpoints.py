@@ -11,7 +11,15 @@ from fournines.cluster.timers import derive
 from fournines.drills.checkers.gaps import LEAST_BASELINE
 from fournines.drills.clients.endpoints import clients_of
 from fournines.drills.clients.workloads.paths import workloads
-from fournines.drills.model.settings import AMQP, CINDER, IMAGES, NEUTRON, ClientSettings, from_data
+from fournines.drills.model.settings import (
+    AMQP,
+    CINDER,
+    CLOUD_LAB_LISTING_PERIOD_S,
+    IMAGES,
+    NEUTRON,
+    ClientSettings,
+    from_data,
+)
 from fournines.layers import SPECS
 
 EXAMPLES = Path(__file__).parents[3] / "examples"
@@ -60,6 +68,12 @@ def test_low_rates_fill_a_baseline_of_ten_seconds_at_a_long_target() -> None:
     cluster = replace(cluster, recovery=replace(cluster.recovery, recover_within_s=30.0))
     periods_s = clients_of(cluster, derive(cluster), Secrets(), low_rates=True)("run_1").periods_s
     assert max(periods_s.values()) * LEAST_BASELINE < 10
+
+
+def test_a_lab_with_many_optional_services_gets_the_rates_of_a_cloud() -> None:
+    cluster = load(EXAMPLES.parent / "tests/lab/clusters/quotas.yaml", SPECS)
+    settings = clients_of(cluster, derive(cluster), Secrets(), low_rates=True)("run_1")
+    assert {settings.periods_s[path] for path in settings.listings} == {CLOUD_LAB_LISTING_PERIOD_S}
 
 
 def test_a_labs_low_rates_stay_high_enough_for_the_target() -> None:

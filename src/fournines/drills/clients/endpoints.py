@@ -32,6 +32,8 @@ from fournines.layers.database.spec import DatabaseSpec
 from fournines.layers.messaging.accounts import DRILL_ACCOUNT, DRILL_VHOST
 from fournines.layers.messaging.spec import MessagingSpec
 
+MANY_SERVICES = 4   # besides Keystone
+
 
 def is_one(cluster: Cluster, layer: str) -> bool:
     """Whether the layer is active-passive."""
@@ -41,6 +43,13 @@ def is_one(cluster: Cluster, layer: str) -> bool:
 def is_cloud(cluster: Cluster) -> bool:
     """Whether tenants can run instances."""
     return "compute" in cluster.layers
+
+
+def has_many_services(cluster: Cluster) -> bool:
+    """Whether drills need a cloud's longer times. Optional services need them without computes too."""
+    services = chosen(cluster) if "api" in cluster.layers else ()
+    listed = [service for service in services if service.listing]
+    return is_cloud(cluster) or len(listed) >= MANY_SERVICES
 
 
 def address_of(cluster: Cluster, layer: str) -> str:
@@ -109,7 +118,7 @@ def clients_of(cluster: Cluster, timers: Timers,
         if low_rates:
             periods_s |= CLOUD_LAB_PERIOD_S
             periods_s |= dict.fromkeys((GLANCE, *listings), CLOUD_LAB_LISTING_PERIOD_S)
-            if "compute" not in cluster.layers:   # only a cloud's baseline is long enough for those
+            if not has_many_services(cluster):   # its baseline is too short for those
                 periods_s = {path: min(period_s, PERIOD_S[IMAGES]) for path, period_s in periods_s.items()}
         periods_s = often_enough(periods_s, cluster.recovery.recover_within_s)
         return ClientSettings(host, tcp_port, sql, amqp, keystone, urls.get("glance", ""), listings,

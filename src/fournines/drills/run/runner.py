@@ -16,7 +16,7 @@ from fournines.drills.analysis.prediction import predicted
 from fournines.drills.analysis.result import Result
 from fournines.drills.checkers.bank import BankState
 from fournines.drills.checkers.instances import Sighting
-from fournines.drills.clients.endpoints import is_cloud, is_one
+from fournines.drills.clients.endpoints import has_many_services, is_one
 from fournines.drills.clients.history import HistoryWriter
 from fournines.drills.clients.process import ClientProcess
 from fournines.drills.faults.effects import Observation
@@ -116,7 +116,7 @@ class _Run(ClientRun):
             self._drill = replace(drill, converge_s=drill.converge_s + real_power.BOOT_S)
         self._violated = False
         self._sightings: list[Sighting] = []
-        self._patience = CLOUD_PATIENCE if is_cloud(env.cluster) else 1
+        self._patience = CLOUD_PATIENCE if has_many_services(env.cluster) else 1
 
     async def run(self, whole: Health | None) -> Result:
         with watching_cpus(is_lab=bool(self._env.made_of)) as cpu_load:

@@ -9,7 +9,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from fournines.cluster.topology import COMPUTE, Cluster
-from fournines.drills.clients.endpoints import is_cloud
+from fournines.drills.clients.endpoints import has_many_services, is_cloud
 from fournines.drills.clients.fixture_process import run_fixture
 from fournines.drills.clients.probe_loop import keep_asking, start
 from fournines.drills.clients.process import ClientProcess
@@ -36,7 +36,7 @@ _ON_INSTANCE = frozenset({TenantPath.FLOATING_IP, TenantPath.VOLUME})
 
 def adapted(drill: Drill, cluster: Cluster, *, in_lab: bool, keep_watch: bool) -> Drill:
     """The drill with a cloud's times. The fault outlasts the recovery target, or no gap could exceed that."""
-    if not is_cloud(cluster):
+    if not has_many_services(cluster):
         return drill
     drill = replace(drill, converge_s=CONVERGE_S)
     if drill.fault.target is Target.INSTANCE_HOST:
