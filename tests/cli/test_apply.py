@@ -290,6 +290,15 @@ def test_status_and_verify(file: Path, world: World, capsys: pytest.CaptureFixtu
     assert [item["holds"] for item in json.loads(capsys.readouterr().out)] == [False, True]
 
 
+@pytest.mark.parametrize(("timeouts", "state"), [(1, "available"), (2, "degraded")])
+def test_status_retries_an_unanswered_probe_once(file, world, capsys, timeouts, state):
+    run("apply")
+    failures = [Failed("store-state was killed: not done within 5 s")] * timeouts
+    world.nodes["ctl3"].script(STATE, lambda _: failures.pop() if failures else world.state("ctl3"))
+    run("status")
+    assert f"demo is {state}" in capsys.readouterr().out
+
+
 def test_verify_waits_until_healthy_and_reports_what_is_unmet(
         file: Path, world: World, capsys: pytest.CaptureFixture[str]) -> None:
     run("apply")

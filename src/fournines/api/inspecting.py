@@ -67,17 +67,8 @@ def plan(opened: Opened, *, via: Via = Via.AUTO, ssh_config: Path | None = None,
 
 def status(opened: Opened, *, via: Via = Via.AUTO, ssh_config: Path | None = None) -> Status:
     """Get each service's state, the singleton roles, each layer's health and the failure tolerance."""
-    from fournines.api.record import releases
-    from fournines.engine.observe import observe, observe_paced
-
-    poll = observe_paced if is_cloud_lab(opened, via) else observe
-
-    async def run() -> Status:
-        async with _prepared(opened, opened.store(), via, ssh_config) as (nodes, blueprint):
-            return releases.status(opened.cluster, blueprint,
-                                   await poll(nodes, (*blueprint.probes, releases.probe(opened.cluster))))
-
-    return asyncio.run(run())
+    found, _ = health(opened, via=via, ssh_config=ssh_config)
+    return found
 
 
 def verify(opened: Opened, *, wait_s: float = 0.0, via: Via = Via.AUTO, ssh_config: Path | None = None,
