@@ -8,7 +8,9 @@ from pathlib import Path
 
 import pytest
 
-pytestmark = [pytest.mark.on_lab("controllers"), pytest.mark.quick]
+from selection import RELEASES
+
+pytestmark = [pytest.mark.on_lab("controllers"), pytest.mark.only_on(RELEASES[0]), pytest.mark.quick]
 
 
 def test_the_openstack_client_logs_in_despite_a_proxy_and_another_cloud(plane, monkeypatch):

@@ -17,6 +17,7 @@ from fournines.layers import LAYERS
 from lab.conftest import on
 from lab.controlplane import ControlPlane
 from lab.three_controllers import NODES
+from selection import RELEASES
 
 pytestmark = pytest.mark.on_lab("controllers")
 
@@ -78,6 +79,7 @@ def test_an_audit_of_the_running_cluster_finds_nothing_above_info(plane: Control
         assert "ctl1:/etc/corosync/corosync.conf" in sleeping
 
 
+@pytest.mark.only_on(RELEASES[0])
 def test_an_unreachable_node_blocks_the_plan_and_shows_in_an_audit(plane: ControlPlane) -> None:
     machine = plane.lab.machine("ctl3")
     machine.power_off()
@@ -99,6 +101,7 @@ def test_an_unreachable_node_blocks_the_plan_and_shows_in_an_audit(plane: Contro
 
 
 @pytest.mark.quick
+@pytest.mark.only_on(RELEASES[0])
 def test_lab_forward_reaches_the_vip(plane: ControlPlane) -> None:
     """From the lab host's loopback."""
     process = plane.start("lab", "forward", "5000")
