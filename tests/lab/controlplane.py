@@ -190,6 +190,7 @@ def changed(text: str, changes: Mapping[str, str]) -> str:
 @contextmanager
 def removed_afterwards(plane: ControlPlane, *, keep: bool = False) -> Iterator[None]:
     """Take the lab down at the end, also if it was built only in part."""
+    text = plane.file.read_text()
     try:
         yield
     except Exception as error:
@@ -197,6 +198,9 @@ def removed_afterwards(plane: ControlPlane, *, keep: bool = False) -> Iterator[N
         raise
     finally:
         if not keep:
+            if not plane.file.exists():   # after Ctrl-C, pytest prunes old temporary folders before this runs
+                plane.file.parent.mkdir(parents=True, exist_ok=True)
+                plane.file.write_text(text)
             down = plane.run("lab", "down", plane.file)
             assert down.code == 0, down.out + down.err
 
