@@ -154,3 +154,11 @@ def test_only_the_shared_queues_of_a_restarted_heat_engine_need_its_consumer() -
     before = Work({"/ engine_worker": 3, **dict.fromkeys(own, 1)})
     now = Work({"/ engine_worker": 2, **dict.fromkeys(own, 0)})
     assert unresponsive(before, now, ()) == ("the queue / engine_worker has 2 of its 3 consumers",)
+
+
+def test_designates_producer_may_move_but_must_run():
+    before = Work({"/ producer": 1, "/ producer.ctl1": 1})
+    moved = Work({"/ producer": 1, "/ producer.ctl1": 0, "/ producer.ctl2": 1})
+    stopped = Work({"/ producer": 0, "/ producer.ctl1": 0})
+    assert unresponsive(before, moved, ()) == ()
+    assert unresponsive(before, stopped, ()) == ("the queue / producer has 0 of its 1 consumers",)

@@ -33,8 +33,10 @@ _CONSUMERS = (
     " io:put_chars(rabbit_json:encode("
     "maps:from_list([{Name(Q), Count(Q)} || Q <- rabbit_amqqueue:list(),"
     " not lists:keymember(<<\"x-expires\">>, 1, amqqueue:get_arguments(Q))]))).\n")
-# Heat's engines name two queues after an ID that is new at each start, and leave them behind.
-_QUEUE_OF_ONE_PROCESS = re.compile(r" (engine_worker|heat-engine-listener)\.[0-9a-f-]{36}$")
+# Queues that a healthy service leaves behind. The queue of its topic still shows whether it works.
+_QUEUE_OF_ONE_PROCESS = re.compile(
+    r" (engine_worker|heat-engine-listener)\.[0-9a-f-]{36}$"   # a Heat engine has a new ID at each start
+    r"| producer\.\S+$")   # designate-producer runs on one controller, and does not move back
 _SESSIONS = ("SELECT COUNT(*) FROM information_schema.processlist"   # root and our daemons use the socket
              " WHERE host NOT IN ('', 'localhost') AND command NOT IN ('Daemon', 'Binlog Dump');")
 _SQL = Run(("mariadb", "--batch", "--skip-column-names"), stdin=_SESSIONS, timeout_s=6.0)
