@@ -8,7 +8,7 @@ from __future__ import annotations
 import pytest
 
 from fournines.drills.checkers.jobs import LATER_SUCCEED
-from lab.cloud_work.tenant import job_verdicts
+from lab.cloud_work.tenant import SLOW_PACE, job_verdicts
 from lab.controlplane import ControlPlane
 
 pytestmark = pytest.mark.on_lab("quotas")
@@ -16,5 +16,7 @@ pytestmark = pytest.mark.on_lab("quotas")
 
 def test_dns_records_secrets_and_objects_survive_a_loss(plane: ControlPlane) -> None:
     # Each of the three changes of a DNS job waits about 75 s for the lost name server.
-    verdicts = job_verdicts(plane, "power-off-vip-holder", "--watch=1m", "--settle=10m", skipped=())
+    # Each object job leaves a deleted container, which Swift's daemons keep sweeping, so the pace is slow.
+    verdicts = job_verdicts(plane, "power-off-vip-holder", "--watch=2m", "--settle=10m", *SLOW_PACE,
+                            skipped=())
     assert LATER_SUCCEED in verdicts
