@@ -14,6 +14,7 @@ from fournines.blueprint.steps import Gate, On, Step
 from fournines.blueprint.unit_active import active
 from fournines.layers.layer import Site
 from fournines.layers.messaging import artifacts, health
+from fournines.layers.messaging.procedures import RETRIED
 from fournines.layers.messaging.spec import MessagingSpec
 from fournines.layers.shipped_library import script
 
@@ -57,7 +58,7 @@ def drain(site: Site, node: str) -> Work:
                             WriteFile(DROP_IN, drop_in.encode()), Unit("daemon-reload"))},
                     why="RabbitMQ leaves maintenance mode when it starts", unless=Fact(DRAINS_AT_START))
     now = Step("messaging: move queue leaders and clients", On.EACH,
-               {node: (Run(_DRAIN, user="rabbitmq", timeout_s=_TOOL_S),)},
+               {node: (Run((*RETRIED, *_DRAIN), user="rabbitmq", timeout_s=_TOOL_S),)},
                why="clients reconnect to the other brokers; the replicas here keep running", unless=done,
                until=Gate(done, _MOVED_S), needs=(at_start.name,))
     replicated = Invariant(
@@ -78,7 +79,7 @@ def resume(site: Site, node: str) -> Work:
                     why="it is to serve after a restart", unless=Not(Fact(DRAINS_AT_START)),
                     until=Gate(Either((Fact(STARTED), _STOPPED)), _TOOL_S))
     now = Step("messaging: accept clients again", On.EACH,
-               {node: (Run(("rabbitmq-upgrade", "revive"), timeout_s=_TOOL_S),)},
+               {node: (Run((*RETRIED, "rabbitmq-upgrade", "revive"), timeout_s=_TOOL_S),)},
                why="it ends maintenance mode", unless=done, until=Gate(done, _MOVED_S),
                needs=(at_start.name,))
     return Work((at_start, now), _probes(site, node))
