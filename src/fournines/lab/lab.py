@@ -22,6 +22,7 @@ from fournines.lab import changes, keys, teardown
 from fournines.lab.bmc.control import Bmc, BmcStatus
 from fournines.lab.drivers import qemu_program, uml_disk
 from fournines.lab.drivers.driver import Machine, Power
+from fournines.lab.drivers.uml import UmlMachine
 from fournines.lab.events import Event, Progress, silently
 from fournines.lab.hardware_faults import HardwareFaults
 from fournines.lab.image import builder, rootfs
@@ -124,6 +125,11 @@ class Lab:
     def drivers(self) -> Mapping[str, Driver]:
         """The driver of each machine, by name. Raises ``LabError`` when the lab is not up."""
         return {name: made.driver for name, made in self._layout().machines.items()}
+
+    @property
+    def pinned(self) -> Mapping[str, int]:
+        """The host's core of each machine that can use only one."""
+        return {machine.name: machine.cpu for machine in self.machines if isinstance(machine, UmlMachine)}
 
     @property
     def bmc(self) -> Bmc:

@@ -26,7 +26,7 @@ OBSERVED = Observed(
     before={"ctl1": CLEAN, "ctl2": None, "ctl3": CLEAN},
     after={"ctl1": Traces({}, ("a rule",), ("x.service",), (), ("/var is 99%",)), "ctl2": CLEAN,
            "ctl3": CLEAN},
-    steps=(TakeoverStep("fencing", "ctl1", 1.0, 2.0),), cpu_load=(Reading(1.5, 30, 2, 200),))
+    steps=(TakeoverStep("fencing", "ctl1", 1.0, 2.0),), cpu_load=(Reading(1.5, 30, 2, 200, 0.25),))
 
 
 def test_all_of_it_is_read_back() -> None:

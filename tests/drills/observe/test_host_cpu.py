@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import json
 from dataclasses import replace
+from itertools import count
 from pathlib import Path
 
 import pytest
@@ -61,6 +62,23 @@ async def test_only_a_lab_host_is_sampled(monkeypatch: pytest.MonkeyPatch) -> No
     await asyncio.sleep(0.01)
     assert 0 < taken[0].idle_ticks < taken[0].all_ticks
     assert (list(of_lab), list(of_hosts)) == (taken, [])
+
+
+@pytest.mark.parametrize(("pinned", "saturated"), [((), False), ((1,), False), ((0,), True), ((0, 1), True)])
+async def test_a_pinned_machine_has_no_use_of_other_cores(pinned, saturated, monkeypatch, tmp_path) -> None:
+    def keep_core_0_busy() -> tuple[int, ...]:
+        now = next(ticks)
+        host_cpu.STAT.write_text(f"cpu  {now} 0 0 {now} 0 0 0 0\ncpu0 {now} 0 0 0 0 0 0 0\n"
+                                 f"cpu1 0 0 0 {now} 0 0 0 0\n")
+        return pinned
+
+    ticks = count(step=100)
+    monkeypatch.setattr(host_cpu, "STAT", tmp_path / "stat")
+    monkeypatch.setattr(host_cpu, "READ_EVERY_S", 0.0)
+    with watching_cpus(is_lab=True, pinned=keep_core_0_busy) as readings:
+        for _ in range(5):
+            await asyncio.sleep(0)
+    assert host_cpu.is_saturated(readings, Window(readings[0].at_s, readings[-1].at_s)) is saturated
 
 
 def evaluated_on(folder: Path, target_s: float, *, busy: Window) -> Result:

@@ -138,8 +138,9 @@ def _sighting(data: Data) -> Sighting:
 
 
 def _reading(data: Data) -> Reading:
-    return Reading(number(data, "at_s"),
-                   *(int(number(data, key)) for key in ("idle_ticks", "stolen_ticks", "all_ticks")))
+    reading = Reading(number(data, "at_s"),
+                      *(int(number(data, key)) for key in ("idle_ticks", "stolen_ticks", "all_ticks")))
+    return replace(reading, pinned_idle=number(data, "pinned_idle")) if "pinned_idle" in data else reading
 
 
 def _actions(data: Data) -> Actions:

@@ -176,6 +176,8 @@ class Environment:
     """The real hosts whose power can be switched."""
     members: Sequence[Members] = ()
     """The members of each layer, and how many it needs."""
+    pinned: Mapping[str, int] = field(default_factory=dict)
+    """The lab host's core of each machine that can use only one."""
 
     @property
     def powered(self) -> Mapping[str, Powered]:

@@ -8,9 +8,9 @@ from __future__ import annotations
 import asyncio
 import os
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import pairwise
 from pathlib import Path
 from typing import ClassVar
@@ -45,6 +45,9 @@ class Reading:
     stolen_ticks: int
     """Taken by the host's hypervisor."""
     all_ticks: int
+    pinned_idle: float = 1.0
+    """The idle share, since the reading before, of the busiest core to which a surviving machine is pinned.
+    That machine cannot use the other cores, however idle they are."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,6 +73,20 @@ def _now() -> Reading:
     return reading_of(STAT.read_text(encoding="ascii"), time.monotonic())
 
 
+def _of_cores(cores: Collection[int]) -> dict[int, Reading]:
+    lines = {line.split()[0]: line for line in STAT.read_text(encoding="ascii").splitlines()}
+    return {core: reading_of(lines[f"cpu{core}"], time.monotonic()) for core in cores}
+
+
+def _least_idle(earlier: Mapping[int, Reading], later: Mapping[int, Reading]) -> float:
+    """The lowest idle share of the cores that have both readings."""
+    least = 1.0
+    for core in earlier.keys() & later.keys():
+        if measured := shares([earlier[core], later[core]], Window(earlier[core].at_s, float("inf"))):
+            least = min(least, measured.idle)
+    return least
+
+
 async def has_room_for_full_rates() -> bool:
     """Whether enough cores are idle before the clients start."""
     first = _now()
@@ -79,16 +96,19 @@ async def has_room_for_full_rates() -> bool:
 
 
 @contextmanager
-def watching_cpus(*, is_lab: bool) -> Iterator[Sequence[Reading]]:
-    """A list of readings that grows in the background.
+def watching_cpus(*, is_lab: bool,
+                  pinned: Callable[[], Collection[int]] = tuple) -> Iterator[Sequence[Reading]]:
+    """A list of readings that grows in the background. ``pinned`` returns the cores for ``pinned_idle``.
 
     It stays empty without a lab, where this host's load says nothing about the cluster.
     """
     readings: list[Reading] = []
 
     async def keep_reading() -> None:
+        cores: dict[int, Reading] = {}
         while is_lab:
-            readings.append(_now())
+            earlier, cores = cores, _of_cores(pinned())
+            readings.append(replace(_now(), pinned_idle=_least_idle(earlier, cores)))
             await asyncio.sleep(READ_EVERY_S)
 
     task = asyncio.create_task(keep_reading())
@@ -109,10 +129,13 @@ def shares(readings: Sequence[Reading], window: Window) -> Shares | None:
 
 
 def saturated_s(readings: Sequence[Reading], window: Window) -> float:
-    """The seconds of ``window`` in which the host had no idle CPU."""
-    return sum(max(0.0, min(later.at_s, window.end_s) - max(earlier.at_s, window.start_s))
-               for earlier, later in pairwise(readings)
-               if later.idle_ticks - earlier.idle_ticks < LEAST_IDLE * (later.all_ticks - earlier.all_ticks))
+    """The seconds of ``window`` in which the host had no idle CPU, or none for a pinned machine."""
+    total_s = 0.0
+    for earlier, later in pairwise(readings):
+        idle_ticks, all_ticks = later.idle_ticks - earlier.idle_ticks, later.all_ticks - earlier.all_ticks
+        if idle_ticks < LEAST_IDLE * all_ticks or later.pinned_idle < LEAST_IDLE:
+            total_s += max(0.0, min(later.at_s, window.end_s) - max(earlier.at_s, window.start_s))
+    return total_s
 
 
 def is_saturated(readings: Sequence[Reading], window: Window) -> bool:

@@ -119,7 +119,7 @@ class _Run(ClientRun):
         self._patience = CLOUD_PATIENCE if has_many_services(env.cluster) else 1
 
     async def run(self, whole: Health | None) -> Result:
-        with watching_cpus(is_lab=bool(self._env.made_of)) as cpu_load:
+        with watching_cpus(is_lab=bool(self._env.made_of), pinned=self._cores_of_survivors) as cpu_load:
             if whole is None:
                 with self._unknown_if_starved(cpu_load):
                     await self._await_health()
@@ -138,6 +138,11 @@ class _Run(ClientRun):
             self._tell("saving the nodes' journals")
             await keep_journals(self._env.nodes, self._folder, time.monotonic() - began_s)
         return result
+
+    def _cores_of_survivors(self) -> set[int]:
+        """A target that boots keeps its own core busy, which is no reason for the others to be late."""
+        targets = {injection.target for injection in self._injector.injections}
+        return {core for name, core in self._env.pinned.items() if name not in targets}
 
     @contextmanager
     def _unknown_if_starved(self, cpu_load: Sequence[Reading]) -> Iterator[None]:

@@ -90,14 +90,18 @@ class UmlMachine(OwnKernelMachine):
         self._kernel = kernel
         self._disks = disks
 
+    @property
+    def cpu(self) -> int:
+        """The host's core to which it is pinned."""
+        return cpu_of(self._links.number(self._name), os.sched_getaffinity(0))
+
     def _start(self, group: ControlGroup) -> MachineState:
         cards = cards_of(self._lab, self._name, self._interfaces)
         far = {interface: self._links.link_name(self._name, network)
                for network, interface in self._interfaces.items()}
         self._paths.memory.mkdir(exist_ok=True)
-        cpu = cpu_of(self._links.number(self._name), os.sched_getaffinity(0))
         start = start_of(cards, far, self._links.namespace, self._paths.memory, self._kernel,
-                         self._disks, cpu)
+                         self._disks, self.cpu)
         return self._run_script("uml_start", start.as_json(), group)
 
 
