@@ -43,10 +43,14 @@ def with_services(*names: str) -> dict[str, str]:
 
 
 def _controllers(release: str) -> Recipe:
-    name = {"cluster: demo": "cluster: controllers"}
+    changes = {"cluster: demo": "cluster: controllers"}
+    if release != RELEASES[0]:
+        # The health checks for 5 s can take most of two slow cores. With more than 15 s, the tests' short
+        # faults would end before they cause a failover.
+        changes["recover_within: 5s"] = "recover_within: 15s"
     if release == "zed":
-        return Recipe(EXAMPLES / "three-controllers-zed.yaml", name)
-    return Recipe(EXAMPLE, {**name, **on_release(release),
+        return Recipe(EXAMPLES / "three-controllers-zed.yaml", changes)
+    return Recipe(EXAMPLE, {**changes, **on_release(release),
                             "[keystone, glance]": "[keystone, glance, placement], workers: 1"})
 
 
