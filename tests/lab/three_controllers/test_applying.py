@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from fournines.api.context import open_cluster
 from fournines.layers import tls
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane, kill_once, one_at_a_time
@@ -43,19 +44,30 @@ def test_a_copy_of_the_file_without_the_secrets_changes_nothing(plane: ControlPl
     plane.assert_no_plan()
 
 
+@pytest.fixture
+def stays_a_lab(plane):
+    """An apply over SSH records that the cluster has real hosts. Later rotations in the lab would be refused.
+    """
+    record = open_cluster(plane.file).state / "fernet_keys.json"
+    before = record.read_bytes()
+    yield
+    record.write_bytes(before)
+
+
 @pytest.mark.quick
+@pytest.mark.usefixtures("stays_a_lab")
 def test_the_same_file_applies_over_ssh(plane: ControlPlane) -> None:
     """With the nodes' sshd and checked host keys. A changed timer restarts one member at a time."""
     ssh = ("--via", "ssh", "--ssh-config", plane.lab.ssh_config)
     assert plane.run("plan", *ssh).code == 0
-    set_check_interval(plane, "1500ms")
+    set_check_interval(plane, "1300ms")
     plan = plane.run("plan", *ssh)
     assert plan.code == 2, plan.out + plan.err
-    assert "inter 1500" in plan.out, plan.out
+    assert "inter 1300" in plan.out, plan.out
     applied = plane.run("apply", "--json", *ssh)
     assert applied.code == 0, applied.out + applied.err
     assert one_at_a_time(applied.events, HAPROXY)
-    assert "inter 1500" in on(plane.lab, "ctl2", "cat", "/etc/haproxy/haproxy.cfg")
+    assert "inter 1300" in on(plane.lab, "ctl2", "cat", "/etc/haproxy/haproxy.cfg")
     assert plane.run("plan", *ssh).code == 0
 
 
