@@ -183,15 +183,24 @@ def main() -> None:
         threading.Thread(target=WATCHERS[group], args=(where,), daemon=True).start()
     told, mounts = listener(), desired.get("mounts")
     before: list[str] | None = None
+    quiet = False
     due = time.monotonic()
     pending = b""
     while True:
         now = time.monotonic()
         if now >= due:
-            mine = volumes(mounts, text_of(MOUNTS), text_of(DRBD)) if mounts else []
-            quiet = not changed(told) and mine == before
-            say({"t": now, "held": held(desired["addresses"], text_of(ROUTES)) + mine, "quiet": quiet})
-            before = mine
+            if changed(told):
+                quiet = False
+            mine = held(desired["addresses"], text_of(ROUTES))
+            if mounts:
+                mine += volumes(mounts, text_of(MOUNTS), text_of(DRBD))
+            if mine != before:
+                # This process may have waited for a CPU since "now", so the change may be later than that.
+                # Read again: a sample's time must lie between two equal readings.
+                before, quiet = mine, False
+                continue
+            say({"t": now, "held": mine, "quiet": quiet})
+            quiet = True
             due = max(due + desired["period_s"], now)   # skip missed samples
             continue
         if select.select([0], [], [], due - now)[0]:
