@@ -43,11 +43,9 @@ def with_services(*names: str) -> dict[str, str]:
 
 
 def _controllers(release: str) -> Recipe:
-    changes = {"cluster: demo": "cluster: controllers"}
-    if release != RELEASES[0]:
-        # The health checks for 5 s can take most of two slow cores. With more than 15 s, the tests' short
-        # faults would end before they cause a failover.
-        changes["recover_within: 5s"] = "recover_within: 15s"
+    # The health checks for 5 s can take most of two slow cores. With more than 15 s, the tests' short faults
+    # would end before they cause a failover.
+    changes = {"cluster: demo": "cluster: controllers", "recover_within: 5s": "recover_within: 15s"}
     if release == "zed":
         return Recipe(EXAMPLES / "three-controllers-zed.yaml", changes)
     return Recipe(EXAMPLE, {**changes, **on_release(release),
@@ -127,6 +125,9 @@ BY_RELEASE: Mapping[str, Callable[[str], Recipe]] = {"controllers": _controllers
 
 LABS: Mapping[str, Recipe] = {
     "controllers": _controllers(RELEASES[0]),
+    # The example's short timers are the likeliest to take slowness for a failure.
+    "overload": Recipe(EXAMPLE, {"cluster: demo": "cluster: overload",
+                                 "[keystone, glance]": "[keystone, glance, placement], workers: 1"}),
     # On 2025.1, Keystone is a Debian package too.
     "packaged": Recipe(EXAMPLE, {"cluster: demo": "cluster: packaged", **on_release("2025.1"),
                                  "recover_within: 5s": "recover_within: 30s"}, _install_older_haproxy),

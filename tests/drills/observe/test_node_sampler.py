@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import json
+import os
 import signal
 import subprocess
 import sys
+import time
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -83,6 +85,27 @@ def test_a_change_while_it_was_stopped_is_noticed(node: Namespace, sampling: sub
         sampling.send_signal(signal.SIGCONT)
         # One line may have been written before it stood still.
         assert (False in [said(sampling)[1] for _ in range(3)]) is not quiet
+
+
+def test_a_change_during_a_slow_reading_is_not_dated_before_it(tmp_path: Path) -> None:
+    """A FIFO delays the reading of the routes, as a wait for a CPU does."""
+    routes, with_vip = tmp_path / "routes", tmp_path / "with-vip"
+    os.mkfifo(routes)
+    with_vip.write_text(f"|-- {VIP}\n   /32 host LOCAL\n")
+    source = Path(node_sampler.__file__).read_text().replace(node_sampler.ROUTES, str(routes))
+    argv = [sys.executable, "-I", "-S", "-c", source]
+    with subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
+        process.stdin.write(json.dumps({"addresses": [str(VIP)], "period_s": 0.1}).encode() + b"\n")
+        process.stdin.flush()
+        with routes.open("w") as fifo:   # opens when the sampler begins to read
+            changed_s = time.monotonic()
+            fifo.write(with_vip.read_text())
+            with_vip.replace(routes)
+        process.stdout.read(len(node_sampler.READY))
+        sample = json.loads(process.stdout.readline())
+        process.kill()
+    assert sample["held"] == [str(VIP)]
+    assert sample["t"] >= changed_s
 
 
 def test_view_members_are_parsed() -> None:

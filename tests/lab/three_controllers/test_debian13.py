@@ -37,6 +37,7 @@ def test_no_write_is_lost_when_the_vip_holder_loses_power(plane: ControlPlane) -
     assert said.out, said.err
     rows = {row["path"]: row for row in said.data["rows"]}
     assert {"Placement list", "AMQP publish", "image upload"} <= rows.keys()
-    assert said.data["verdicts"][0]["truth"] == "true"   # the fault took effect
+    took_effect = said.data["verdicts"][0]
+    assert took_effect["truth"] == "true", took_effect
     assert {row["lost"] for row in rows.values() if row["acknowledged"]} == {0}
     plane.wait_healthy()

@@ -17,9 +17,8 @@ from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane
 from lab.stalls import VIP, sql
 from lab.three_controllers import NODES
-from selection import RELEASES
 
-pytestmark = [pytest.mark.on_lab("controllers", area="overload"), pytest.mark.only_on(RELEASES[0])]
+pytestmark = pytest.mark.on_lab("overload")
 
 THROTTLED_S, SERVED_WITHIN_S, SAMPLE_S = 60, 10, 10
 SHARE = 0.9   # of the CPU time that the drill's clients alone cost, which depends on the host
