@@ -27,6 +27,7 @@ from fournines.layers import tls
 from fournines.layers.ceph.artifacts import OSD_FILE
 from lab.conftest import on
 from lab.journals import save_journals
+from lab.saturation import starved_requests
 from selection import RELEASES
 
 EXAMPLE = Path(__file__).resolve().parents[2] / "examples" / "three-controllers.yaml"
@@ -98,7 +99,8 @@ class ControlPlane:
         """Run shell commands in turn while the drill's clients work. Each must succeed, no acknowledged write
         may be lost, and every invariant must hold afterwards. Returns the failed requests of each path.
 
-        Gaps are not compared with the recovery target, which a busy host can miss.
+        Gaps are not compared with the recovery target, which a busy host can miss. For the same reason, a
+        request does not count if its client timed out while the host had no idle CPU.
         """
         bin_first = f"PATH={shlex.quote(str(Path(sys.executable).parent))}:$PATH"
         done = self.run("drill", "run", "no-fault", self.file, "--json", "--during",
@@ -110,7 +112,9 @@ class ControlPlane:
         assert [each for each in truths.values() if each["truth"] == "false"] == [], done.err
         assert truths[HEALTHY_AGAIN]["truth"] == "true", truths[HEALTHY_AGAIN]
         assert [row for row in result["rows"] if row["acknowledged"] is not None and row["lost"] != 0] == []
-        return {row["path"]: row["failed"] + row["unknown"] for row in result["rows"]}
+        starved = starved_requests(self.file.parent / result["folder"])
+        print(f"timeouts while the host had no idle CPU: {dict(starved)}")
+        return {row["path"]: row["failed"] + row["unknown"] - starved[row["path"]] for row in result["rows"]}
 
     def owners(self, address: str, nodes: Iterable[str]) -> list[str]:
         """The running nodes that have the address on an interface, according to their kernels."""
