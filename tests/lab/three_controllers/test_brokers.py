@@ -12,7 +12,6 @@ import pytest
 from fournines.api.context import open_cluster
 from fournines.blueprint.requests import Failed
 from fournines.drills.faults import memory_limit
-from fournines.layers import backends
 from fournines.layers.messaging import health
 from fournines.layers.messaging.artifacts import BROKER_UNIT, WATCHDOG_UNIT
 from fournines.layers.messaging.node import broker_guard
@@ -22,12 +21,21 @@ from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane
 from selection import ONE_PER_DEBIAN
 
-pytestmark = [pytest.mark.on_lab("controllers", area="controllers-faults"),
+pytestmark = [pytest.mark.on_lab("controllers", area="controllers-brokers"),
               pytest.mark.only_on(*ONE_PER_DEBIAN)]
 HALF_DELETE = """
 {new, Q} = rabbit_amqqueue:declare(rabbit_misc:r(<<"/">>, queue, <<"NAME">>), true, false,
                                    [{<<"x-queue-type">>, longstr, <<"quorum">>}], none, <<"test">>),
 ra:delete_cluster([{element(1, amqqueue:get_pid(Q)), Node} || Node <- rabbit_nodes:all()]).
+"""
+PUBLISH = """
+Exchange = rabbit_misc:r(<<"/">>, exchange, <<>>),
+Content = rabbit_basic:build_content(rabbit_basic:properties([]), <<"kept">>),
+case erlang:function_exported(rabbit_basic, publish, 4) of
+    true -> rabbit_basic:publish(Exchange, <<"only here">>, [], <<"kept">>);
+    false -> {ok, Message} = mc_amqpl:message(Exchange, <<"only here">>, Content),
+             rabbit_queue_type:publish_at_most_once(Exchange, Message)
+end.
 """
 
 
@@ -79,12 +87,9 @@ def test_a_broker_whose_start_has_failed_is_restarted_and_one_that_was_stopped_i
     on(plane.lab, "ctl3", "rabbitmqctl", "stop_app")
     time.sleep(10)   # three polls of the watchdog
     assert on(plane.lab, "ctl3", *main_pid) == before
-    cluster = open_cluster(plane.file).cluster
-    address, port = cluster.node("ctl3").management, backends.broker_port(cluster)
-    on(plane.lab, "ctl3", "rabbitmqctl", "eval", f"""
-        {{ok, Address}} = inet:parse_address("{address}"),
-        spawn(fun() -> {{ok, _}} = gen_tcp:listen({port}, [{{ip, Address}}, {{reuseaddr, true}}]),
-                       catch rabbit:start() end).""")
+    on(plane.lab, "ctl3", "rabbitmqctl", "eval", """
+        application:set_env(rabbit, load_definitions, "/missing.json", [{persistent, true}]),
+        spawn(fun() -> catch rabbit:start() end).""")
     eventually(acted, "its watchdog acts")
     plane.wait_healthy()
 
@@ -112,8 +117,8 @@ def test_a_broker_low_on_memory_restarts_unless_it_has_unreplicated_messages(
     acted = logs_from_now(plane, "ctl3", broker_guard.MEMORY_ALARM)
     name = 'rabbit_misc:r(<<"/">>, queue, <<"only here">>)'
     ask(f'rabbit_amqqueue:declare({name}, false, false, [{{<<"x-queue-type">>, longstr, <<"classic">>}}], '
-        'none, <<"test">>), rabbit_basic:publish(rabbit_misc:r(<<"/">>, exchange, <<>>), <<"only here">>, '
-        '[], <<"kept">>).')
+        'none, <<"test">>).')
+    ask(PUBLISH)
     ask(memory_limit.RAISE)
     time.sleep(4 * open_cluster(plane.file).timers.seconds("rabbitmq.net_ticktime"))
     assert (ask(memory_limit.PROBE), acted()) == ("true", False)

@@ -37,6 +37,7 @@ case rabbit_boot_state:get() of
                                    {Module, Name, _, _} <- Stack],
         Syncing = [{rabbit_node_monitor, global_sync}, {global, set_lock_on_nodes}],
         Paused = [{rabbit_node_monitor, wait_for_cluster_recovery}],
+        Loading = [{rabbit_table, wait}, {rabbit_table, wait1}],   % RabbitMQ 3.10 and 4.0
         Waits = fun(For) -> lists:any(fun(Call) -> lists:member(Call, For) end, Calls) end,
         {Theirs, _} = rpc:multicall(nodes(), erlang, nodes, [], 1000),
         Beyond = lists:usort(lists:append([Nodes || Nodes <- Theirs, is_list(Nodes)])),
@@ -47,6 +48,6 @@ case rabbit_boot_state:get() of
                  end,
         io:format("{\"syncing\": ~s, \"paused\": ~s, \"loading\": ~s, \"failed\": ~s, "
                   "\"serving\": ~b, \"reached\": [~s], \"beyond\": [~s]}",
-                  [Waits(Syncing), Waits(Paused), Waits([{rabbit_table, wait}]), Failed,
+                  [Waits(Syncing), Waits(Paused), Waits(Loading), Failed,
                    length([ready || ready <- States]), Names(nodes()), Names(Beyond)])
 end.
