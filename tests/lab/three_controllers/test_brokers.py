@@ -85,11 +85,10 @@ def test_a_broker_whose_start_has_failed_is_restarted_and_one_that_was_stopped_i
     main_pid = ("systemctl", "show", "--property=MainPID", BROKER_UNIT)
     before = on(plane.lab, "ctl3", *main_pid)
     on(plane.lab, "ctl3", "rabbitmqctl", "stop_app")
-    time.sleep(10)   # three polls of the watchdog
+    time.sleep(3 * open_cluster(plane.file).timers.seconds("rabbitmq.net_ticktime"))   # three polls
     assert on(plane.lab, "ctl3", *main_pid) == before
-    on(plane.lab, "ctl3", "rabbitmqctl", "eval", """
-        application:set_env(rabbit, load_definitions, "/missing.json", [{persistent, true}]),
-        spawn(fun() -> catch rabbit:start() end).""")
+    on(plane.lab, "ctl3", "rabbitmqctl", "eval",   # the start fails, because its supervisor's name is taken
+       "spawn(fun() -> register(rabbit_sup, self()), catch rabbit:start() end).")
     eventually(acted, "its watchdog acts")
     plane.wait_healthy()
 
