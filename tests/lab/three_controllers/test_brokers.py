@@ -13,7 +13,7 @@ from fournines.api.context import open_cluster
 from fournines.blueprint.requests import Failed
 from fournines.drills.faults import memory_limit
 from fournines.layers.messaging import health
-from fournines.layers.messaging.artifacts import BROKER_UNIT, WATCHDOG_UNIT
+from fournines.layers.messaging.artifacts import BROKER_UNIT, WATCHDOG_UNIT, query_address
 from fournines.layers.messaging.node import broker_guard
 from fournines.nodes.pipe import PipeNode
 from fournines.nodes.transport import CommandTransport
@@ -37,6 +37,11 @@ case erlang:function_exported(rabbit_basic, publish, 4) of
              rabbit_queue_type:publish_at_most_once(Exchange, Message)
 end.
 """
+
+
+def address_of(plane: ControlPlane, node: str) -> str:
+    cluster = open_cluster(plane.file).cluster
+    return query_address(cluster, cluster.node(node))
 
 
 def logs_from_now(plane: ControlPlane, node: str, message: str) -> Callable[[], bool]:
@@ -108,7 +113,7 @@ def test_a_broker_low_on_disk_is_stopped_until_there_is_room(
 
 def test_a_broker_low_on_memory_restarts_unless_it_has_unreplicated_messages(
         plane: ControlPlane) -> None:
-    address = str(open_cluster(plane.file).cluster.node("ctl3").replication)
+    address = address_of(plane, "ctl3")
 
     def ask(expressions: str) -> str:
         return on(plane.lab, "ctl3", *memory_limit.asked(address, expressions))
@@ -168,7 +173,7 @@ async def test_a_replica_that_is_away_briefly_is_not_reported(plane: ControlPlan
         [{<<"x-queue-type">>, longstr, <<"quorum">>}], none, <<"test">>).""")
     away = ("Away = ets:tab2list(ra_state), ets:delete_all_objects(ra_state), "
             f"spawn(fun() -> timer:sleep({away_ms}), ets:insert(ra_state, Away) end),\n")
-    asking = health.asking(str(open_cluster(plane.file).cluster.node("ctl1").replication))
+    asking = health.asking(address_of(plane, "ctl1"))
     node = PipeNode(CommandTransport("ctl1", plane.lab.machine("ctl1").enter_argv()))
     (reply,) = await node.ask([replace(asking, stdin=away + asking.stdin)])
     await node.close()
