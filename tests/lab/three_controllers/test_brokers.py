@@ -28,6 +28,14 @@ HALF_DELETE = """
                                    [{<<"x-queue-type">>, longstr, <<"quorum">>}], none, <<"test">>),
 ra:delete_cluster([{element(1, amqqueue:get_pid(Q)), Node} || Node <- rabbit_nodes:all()]).
 """
+DECLARE_KEPT = """
+rabbit_amqqueue:declare(rabbit_misc:r(<<"/">>, queue, <<"kept">>), true, false,
+                        [{<<"x-queue-type">>, longstr, <<"quorum">>}], none, <<"test">>).
+"""
+QUERY_KEPT = """
+Reply = ra:consistent_query({'%2F_kept', node()}, fun erlang:is_tuple/1, 2000),
+io:format("~s", [element(1, Reply)]).
+"""
 PUBLISH = """
 Exchange = rabbit_misc:r(<<"/">>, exchange, <<>>),
 Content = rabbit_basic:build_content(rabbit_basic:properties([]), <<"kept">>),
@@ -42,6 +50,10 @@ end.
 def address_of(plane: ControlPlane, node: str) -> str:
     cluster = open_cluster(plane.file).cluster
     return query_address(cluster, cluster.node(node))
+
+
+def unit_state(plane: ControlPlane, node: str) -> str:
+    return on(plane.lab, node, "systemctl", "show", "--value", "-p", "ActiveState", BROKER_UNIT)
 
 
 def logs_from_now(plane: ControlPlane, node: str, message: str) -> Callable[[], bool]:
@@ -101,11 +113,8 @@ def test_a_broker_whose_start_has_failed_is_restarted_and_one_that_was_stopped_i
 def test_a_broker_low_on_disk_is_stopped_until_there_is_room(
         plane: ControlPlane) -> None:
     """Nodes share the host's disk, so the test raises the limit above the free space and lowers it again."""
-    def state() -> str:
-        return on(plane.lab, "ctl3", "systemctl", "show", "--value", "-p", "ActiveState", BROKER_UNIT).strip()
-
     on(plane.lab, "ctl3", "rabbitmqctl", "set_disk_free_limit", str(1 << 60))
-    eventually(lambda: state() in ("inactive", "failed"), "its watchdog has stopped it")
+    eventually(lambda: unit_state(plane, "ctl3") in ("inactive", "failed"), "its watchdog has stopped it")
     assert on(plane.lab, "ctl1", "rabbitmqctl", "eval", "rabbit_alarm:get_alarms().").strip() == "[]"
     on(plane.lab, "ctl3", "sh", "-c", f"echo 1 > {broker_guard.SHORT}")
     plane.wait_healthy()
@@ -184,15 +193,33 @@ async def test_a_replica_that_is_away_briefly_is_not_reported(plane: ControlPlan
 
 
 def test_in_a_partial_partition_the_higher_priority_broker_continues(plane: ControlPlane) -> None:
-    """RabbitMQ pauses both. Publishing resumes during the partition, which outlasts a broker's start."""
-    apart_s = 90
-    said = plane.run("drill", "run", "partial-partition", "--watch", f"{apart_s}s", "--json")
+    """RabbitMQ pauses both. No clients run, because on a saturated host a broker takes minutes to start."""
+    def ask(node: str, expressions: str) -> str:
+        return on(plane.lab, node, *memory_limit.asked(address_of(plane, node), expressions))
+
+    ask("ctl3", DECLARE_KEPT)
+    acted = logs_from_now(plane, "ctl1", broker_guard.OUTRANKS)
+    peer = open_cluster(plane.file).cluster.node("ctl2").replication
+    on(plane.lab, "ctl1", "nft", "add table ip test;",
+       "add chain ip test incoming { type filter hook input priority 0; };",
+       f"add rule ip test incoming ip saddr {peer} drop")
+    try:
+        eventually(acted, "its watchdog acts")
+        eventually(lambda: unit_state(plane, "ctl1") != "active", "it restarts")
+        eventually(lambda: unit_state(plane, "ctl1") == "active", "it has started", 300)
+        eventually(lambda: ask("ctl1", QUERY_KEPT) == "ok", "the queue has a majority")
+        assert ask("ctl2", 'io:format("~s", [rabbit_boot_state:get()]).') == "stopped"
+    finally:
+        on(plane.lab, "ctl1", "nft", "delete table ip test")
+    plane.wait_healthy()
+    on(plane.lab, "ctl1", "rabbitmqctl", "delete_queue", "kept")
+
+
+def test_a_partial_partition_loses_no_message(plane: ControlPlane) -> None:
+    said = plane.run("drill", "run", "partial-partition", "--watch", "45s", "--json")
     assert said.out, said.err
-    rows = said.data["rows"]
-    assert isinstance(rows, list)
-    (published,) = [row for row in rows if row["path"] == "AMQP publish"]
+    (published,) = [row for row in said.data["rows"] if row["path"] == "AMQP publish"]
     assert published["lost"] == 0
-    assert published["gap_upper_s"] < apart_s
     plane.wait_healthy()
 
 

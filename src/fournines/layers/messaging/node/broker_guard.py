@@ -94,6 +94,7 @@ io:format("~s", [lists:join(" ", [element(4, amqqueue:get_name(Q)) || Q <- Lasti
 WAS_PARTITIONED = "was partitioned from the others, and all serve"
 MEMORY_ALARM = "has the only memory alarm, which blocks all publishers"
 START_FAILED = "failed to start after a pause, but its VM still runs"
+OUTRANKS = "outranks the rest"
 WITHOUT_TABLES = "has waited for tables"
 SYNCHRONIZING = "has been synchronizing Erlang's global names"
 
@@ -218,7 +219,7 @@ class Watch:
         if self.bad_polls >= CONFIRMATIONS and answer.failed:
             return START_FAILED
         if self.bad_polls >= CONFIRMATIONS:
-            return f"is paused, though it reaches {', '.join(sorted(answer.reached))} and outranks the rest"
+            return f"is paused, though it reaches {', '.join(sorted(answer.reached))} and {OUTRANKS}"
         if self.successor_since_s is not None and now_s - self.successor_since_s >= AWAY_S:
             away_s = now_s - self.successor_since_s
             return f"is paused, though no broker has reached {', '.join(unheard)} for {away_s:.0f} s"
