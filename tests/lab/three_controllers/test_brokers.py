@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -50,6 +51,10 @@ end.
 def address_of(plane: ControlPlane, node: str) -> str:
     cluster = open_cluster(plane.file).cluster
     return query_address(cluster, cluster.node(node))
+
+
+def evaluate(plane: ControlPlane, node: str, expressions: str) -> str:
+    return on(plane.lab, node, *memory_limit.asked(address_of(plane, node), expressions))
 
 
 def unit_state(plane: ControlPlane, node: str) -> str:
@@ -122,11 +127,7 @@ def test_a_broker_low_on_disk_is_stopped_until_there_is_room(
 
 def test_a_broker_low_on_memory_restarts_unless_it_has_unreplicated_messages(
         plane: ControlPlane) -> None:
-    address = address_of(plane, "ctl3")
-
-    def ask(expressions: str) -> str:
-        return on(plane.lab, "ctl3", *memory_limit.asked(address, expressions))
-
+    ask = partial(evaluate, plane, "ctl3")
     acted = logs_from_now(plane, "ctl3", broker_guard.MEMORY_ALARM)
     name = 'rabbit_misc:r(<<"/">>, queue, <<"only here">>)'
     ask(f'rabbit_amqqueue:declare({name}, false, false, [{{<<"x-queue-type">>, longstr, <<"classic">>}}], '
@@ -194,10 +195,7 @@ async def test_a_replica_that_is_away_briefly_is_not_reported(plane: ControlPlan
 
 def test_in_a_partial_partition_the_higher_priority_broker_continues(plane: ControlPlane) -> None:
     """RabbitMQ pauses both. No clients run, because on a saturated host a broker takes minutes to start."""
-    def ask(node: str, expressions: str) -> str:
-        return on(plane.lab, node, *memory_limit.asked(address_of(plane, node), expressions))
-
-    ask("ctl3", DECLARE_KEPT)
+    evaluate(plane, "ctl3", DECLARE_KEPT)
     acted = logs_from_now(plane, "ctl1", broker_guard.OUTRANKS)
     peer = open_cluster(plane.file).cluster.node("ctl2").replication
     on(plane.lab, "ctl1", "nft", "add table ip test;",
@@ -207,8 +205,8 @@ def test_in_a_partial_partition_the_higher_priority_broker_continues(plane: Cont
         eventually(acted, "its watchdog acts")
         eventually(lambda: unit_state(plane, "ctl1") != "active", "it restarts")
         eventually(lambda: unit_state(plane, "ctl1") == "active", "it has started", 300)
-        eventually(lambda: ask("ctl1", QUERY_KEPT) == "ok", "the queue has a majority")
-        assert ask("ctl2", 'io:format("~s", [rabbit_boot_state:get()]).') == "stopped"
+        eventually(lambda: evaluate(plane, "ctl1", QUERY_KEPT) == "ok", "the queue has a majority")
+        assert evaluate(plane, "ctl2", 'io:format("~s", [rabbit_boot_state:get()]).') == "stopped"
     finally:
         on(plane.lab, "ctl1", "nft", "delete table ip test")
     plane.wait_healthy()
