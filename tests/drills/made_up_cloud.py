@@ -84,7 +84,7 @@ class Cloud:
             return 403, {}
         if method != "GET":
             self.writes.append(f"{method} {path}")
-        kind, identity, action = (*path.split("/")[3:], "", "")[:3]
+        kind, identity, action = (*path.replace("/lbaas", "").split("/")[3:], "", "")[:3]
         if kind == "flavors":
             return 200, {"flavors": [{"id": "small", "name": "small", "ram": 64, "vcpus": 1, "disk": 1}]}
         if identity in ("", "detail"):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from fournines.drills.checkers.jobs import LATER_SUCCEED
+from fournines.drills.checkers.jobs import LATER_SUCCEED, NOTHING_LEFT
 from lab.cloud import add_services
 from lab.cloud_work.tenant import job_verdicts, sql
 from lab.controlplane import ControlPlane
@@ -20,5 +20,6 @@ def test_no_load_balancer_or_stack_stays_in_progress(plane: ControlPlane) -> Non
                             "--job-pause=1s", "--job-clients=2")
 
     assert LATER_SUCCEED in verdicts
+    assert verdicts[NOTHING_LEFT]["truth"] == "true"
     assert sql(plane, "SELECT id FROM octavia.load_balancer WHERE provisioning_status LIKE 'PENDING%'") == []
     assert sql(plane, "SELECT id FROM heat.stack WHERE status = 'IN_PROGRESS' AND deleted_at IS NULL") == []

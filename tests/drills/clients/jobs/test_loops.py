@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import asyncio
+import uuid
 from collections.abc import Callable, Mapping
 
 import pytest
 
-from drills.made_up_cloud import Cloud
+from drills.made_up_cloud import ENDPOINTS, Cloud
 from fournines.drills.clients.history import job_of
 from fournines.drills.clients.jobs.life_cycles import LIFE_CYCLES
 from fournines.drills.clients.jobs.loops import JobLoops
@@ -114,3 +115,17 @@ async def test_removal_reads_every_page_and_touches_nothing_else(cloud: Cloud) -
     cloud.add("images", name=f"{TAG}-shared", owner="another project")
     assert await removed(cloud) == []
     assert cloud.names == sorted(map(str, (*others, f"{TAG}-shared")))
+
+
+async def test_removal_deletes_only_orphaned_vip_ports_on_its_own_networks(
+        cloud: Cloud, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setitem(ENDPOINTS, "load-balancer", "/octavia")
+    own, foreign = cloud.add("networks", name=f"{TAG}-shared"), cloud.add("networks", name="web")
+    balancer = cloud.add("loadbalancers", name="web")
+    cloud.add("ports", name=f"ovn-lb-vip-{balancer['id']}", network_id=own["id"])
+    cloud.add("ports", name=f"ovn-lb-vip-{uuid.uuid4()}", network_id=foreign["id"])
+    kept = cloud.names
+    cloud.add("ports", name=f"ovn-lb-vip-{uuid.uuid4()}", network_id=own["id"])
+
+    assert await removed(cloud, 0.0) == [f"network {own['id']} is active"]
+    assert cloud.names == kept

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import math
+import re
 import time
 from collections.abc import Callable, Sequence
 from urllib.parse import quote
@@ -22,6 +23,7 @@ IN_ORDER = (resources.STACKS, resources.LOAD_BALANCERS, resources.ZONES, resourc
             resources.NETWORKS, resources.SECURITY_GROUPS, resources.KEYPAIRS)
 """A resource comes before those that it uses. A network takes its subnets along."""
 SLOW_AFTER_S, SLOW_POLL_S = 30.0, 10.0   # what is still there by then may be stuck for long
+VIP_PORT_NAME = re.compile(r"(?:ovn-lb-vip|octavia-lb)-(?P<load_balancer>[0-9a-f-]{36})")
 
 
 async def remove_tagged(api: Session, tag: str, collections: Sequence[Collection] = IN_ORDER, *,
@@ -68,10 +70,24 @@ async def _was_there(api: Session, ref: Ref) -> bool:
     try:
         await delete(api, ref)
     except ApiError as problem:
+        if ref.collection is resources.NETWORKS:
+            with contextlib.suppress(ApiError, httpx.HTTPError):   # the next round tries again
+                await _delete_orphaned_vip_ports(api, ref)
         return problem.status != httpx.codes.NOT_FOUND   # Swift's listings lag
     except httpx.HTTPError:
         pass
     return True
+
+
+async def _delete_orphaned_vip_ports(api: Session, network: Ref) -> None:
+    """Octavia creates the port before it commits the load balancer, so a fault can leave only the port."""
+    balancers = resources.LOAD_BALANCERS
+    for port in (await api.request("GET", "network", "/ports", query={"network_id": network.id}))["ports"]:
+        if named := VIP_PORT_NAME.fullmatch(port["name"] or ""):
+            found = await api.request("GET", balancers.service, balancers.path,
+                                      query={"id": named["load_balancer"]})
+            if not found[balancers.list_key]:
+                await api.delete("network", f"/ports/{port['id']}")
 
 
 async def delete(api: Session, ref: Ref) -> None:
