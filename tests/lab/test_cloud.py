@@ -182,6 +182,7 @@ def test_a_compute_is_added_and_removed_with_its_records(plane: ControlPlane, ad
     def records() -> list[bool]:
         return ["cmp3" in openstack(plane, *command.split()) for command in (
             "compute service list", "hypervisor list", "network agent list")] + [
+            "compute.cmp3" in on(plane.lab, "ctl1", "rabbitmqctl", "list_queues", "name"),
             "cmp3" in on(plane.lab, "ctl1", "ovn-sbctl", "--no-leader-only", "show"),
             "cmp3" in on(plane.lab, "ctl1", "mariadb", "-e", "SELECT name FROM placement.resource_providers")]
 

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import base64
 import json
+import os
+import subprocess
 from collections.abc import Iterable
 from dataclasses import replace
 from ipaddress import IPv4Address
@@ -99,6 +101,21 @@ def test_a_reinstalled_controller_is_forgotten_by_every_quorum_and_keeps_its_rec
                     "ceph mon remove ctl1"):
         assert command in text
     assert not any(word in text for word in ("purge", "chassis-del", "host_records"))
+
+
+def test_only_the_queues_of_a_removed_compute_are_deleted(tmp_path: Path) -> None:
+    own = ["compute.cmp2", "compute-alt.cmp2", "compute.cmp2.example.org"]
+    others = ["compute", "compute.cmp1", "compute.cmp20", "compute.cmp2-b", "my-compute.cmp2"]
+    tool = tmp_path / "rabbitmqctl"
+    tool.write_text('#!/bin/sh\nif [ "$1" = delete_queue ]; then echo "$2"; else echo "$QUEUES"; fi\n')
+    tool.chmod(0o755)
+    env = {"PATH": f"{tmp_path}:{os.defpath}", "QUEUES": "\n".join(own + others)}
+    _, removal = departing(cloud(), "cmp2", returns=False)
+    _, replacement = departing(cloud(), "cmp2", returns=True)
+    (step,) = (step for step in removal.steps if "delete_queue" in commands([step]))
+
+    assert subprocess.check_output(step.do["ctl1"][0].argv, env=env, text=True).split() == own
+    assert "delete_queue" not in commands(replacement.steps)
 
 
 def test_a_removed_storage_node_is_emptied_before_it_is_purged() -> None:

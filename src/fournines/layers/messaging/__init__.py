@@ -69,7 +69,7 @@ def _lifecycle() -> Lifecycle:
     return Lifecycle(
         drain={Drain.DATA: maintenance.drain},
         resume={Resume.CLIENTS: maintenance.resume},
-        depart={Forget.MEMBERS: departure.forget},
+        depart={Forget.MEMBERS: departure.forget, Forget.RECORDS: departure.delete_compute_queues},
         stop=Stop(),
         restore=Skip("its dataset is enough"),
         upgrade=Upgrade(stop_first=True),

@@ -1,4 +1,4 @@
-"""Take brokers out of the RabbitMQ cluster, with their quorum queue replicas.
+"""Take brokers out of the RabbitMQ cluster, with their quorum queue replicas, and delete computes' queues.
 
 A reinstalled broker must be forgotten too. The others would refuse it, because it does not know of them.
 """
@@ -6,6 +6,7 @@ A reinstalled broker must be forgotten too. The others would refuse it, because 
 from __future__ import annotations
 
 import json
+import shlex
 from dataclasses import dataclass, replace
 from importlib.resources import files as package_files
 
@@ -16,12 +17,14 @@ from fournines.blueprint.predicate import All, Evaluation, Fact, Not, OnAny, Sur
 from fournines.blueprint.requests import JsonValue, Run, RunInUnit
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
 from fournines.blueprint.steps import Step
+from fournines.cluster.topology import COMPUTE
 from fournines.layers.departure import Departure, Split
 from fournines.layers.layer import Site
 from fournines.layers.messaging import artifacts, health
 from fournines.layers.messaging.procedures import RETRIED
 
 PLACEMENT = "messaging.placement"
+COMPUTE_QUEUES = "messaging.compute queues"
 _TOOL_S = 600.0   # every queue changes its members by a Raft round
 
 
@@ -106,3 +109,30 @@ def _steps(members: Split, name: str) -> tuple[Step, ...]:
         f"messaging: forget the broker of {name}", "the others count it towards their majority",
         lambda _: (command,), done=All((health.SERVES, Not(Fact(health.BROKER, "members", Test.HAS, name)))),
         healthy=health.SERVES, needs=(shrink.name,))
+
+
+def delete_compute_queues(site: Site, departure: Departure) -> Work:
+    """The RPC queues of a removed nova-compute never expire, unlike its reply and fanout queues."""
+    computes = departure.split(departure.before.with_role(COMPUTE)).names
+    if departure.returns or not computes or site.cluster.pattern("messaging") == "active-passive":
+        return Work()
+    brokers = departure.split(departure.before.controllers)
+    pattern = rf"^compute(-alt)?\.({'|'.join(computes)})(\.|$)"   # Nova's host may be an FQDN
+    listing = f"rabbitmqctl --silent list_queues name | sed -nE {shlex.quote(f'/{pattern}/p')}"
+    probe = Probe(COMPUTE_QUEUES, dict.fromkeys(brokers.staying, _pipeline(listing)), _parse_queues)
+    step = brokers.step(
+        f"messaging: delete the RPC queues of {name_list(computes)}",
+        "a later compute of the same name would get the requests in them",
+        lambda _: (_pipeline(f"{listing} | xargs -rn1 rabbitmqctl delete_queue"),),
+        done=Fact(COMPUTE_QUEUES, desired=()), healthy=health.SERVES)
+    return Work((step,), (probe,))
+
+
+def _pipeline(script: str) -> Run:
+    return Run(("bash", "-o", "pipefail", "-c", script), timeout_s=_TOOL_S)
+
+
+def _parse_queues(reply: JsonValue) -> tuple[str, ...]:
+    if not isinstance(reply, dict):
+        raise Unreadable("not a list of queues")
+    return tuple(str(reply["stdout"]).split())
