@@ -10,7 +10,7 @@ from fournines.drills.checkers.stalled import no_stalled_connection
 from fournines.drills.clients.workloads.sql import connect
 from fournines.drills.model.operation import Pooled
 from fournines.drills.model.settings import SqlSettings
-from fournines.drills.observe.liveness import Work, unheard_of, unresponsive, working
+from fournines.drills.observe.liveness import Work, unheard_of, unresponsive, without_removed_computes, working
 from fournines.engine.compile import Blueprint
 from fournines.layers.database.health import STATE
 from fournines.layers.messaging.health import BROKER
@@ -162,3 +162,15 @@ def test_designates_producer_may_move_but_must_run():
     stopped = Work({"/ producer": 0, "/ producer.ctl1": 0})
     assert unresponsive(before, moved, ()) == ()
     assert unresponsive(before, stopped, ()) == ("the queue / producer has 0 of its 1 consumers",)
+
+
+def test_only_a_removed_compute_may_stop_consuming() -> None:
+    before = Work({"/ compute": 2, "/ compute.cmp1": 1, "/ compute.cmp2.example.org": 1})
+
+    def missing(consumers: int, *nodes: str) -> tuple[str, ...]:
+        now = Work({"/ compute": consumers, "/ compute.cmp1": 1})
+        return unresponsive(without_removed_computes(before, now, nodes), now, ())
+
+    assert missing(1, "cmp1") == ()
+    assert missing(0, "cmp1") == ("the queue / compute has 0 of its 1 consumers",)
+    assert missing(1, "cmp1", "cmp2") == ("the queue / compute has 1 of its 2 consumers",)

@@ -37,6 +37,7 @@ _CONSUMERS = (
 _QUEUE_OF_ONE_PROCESS = re.compile(
     r" (engine_worker|heat-engine-listener)\.[0-9a-f-]{36}$"   # a Heat engine has a new ID at each start
     r"| producer\.\S+$")   # designate-producer runs on one controller, and does not move back
+_COMPUTE_TOPICS = (" compute", " compute-alt")
 _SESSIONS = ("SELECT COUNT(*) FROM information_schema.processlist"   # root and our daemons use the socket
              " WHERE host NOT IN ('', 'localhost') AND command NOT IN ('Daemon', 'Binlog Dump');")
 _SQL = Run(("mariadb", "--batch", "--skip-column-names"), stdin=_SESSIONS, timeout_s=6.0)
@@ -120,6 +121,22 @@ def _ages(text: str) -> Mapping[str, int]:
     """Parse rows of agent and age, after the placeholder row."""
     found = (line.split("\t") for line in text.splitlines()[1:])
     return {agent: int(ago_s) for agent, ago_s in found}
+
+
+def without_removed_computes(before: Work, now: Work, nodes: Collection[str]) -> Work:
+    """``before``, without the consumers of computes that were removed since.
+
+    An RPC server consumes from TOPIC and TOPIC.HOST. Its host was removed if the second queue is deleted, and
+    it is not among the ``nodes`` of the cluster file.
+    """
+    if before.consumers is None or now.consumers is None:
+        return before
+    expected = dict(before.consumers)
+    for queue in before.consumers.keys() - now.consumers.keys():
+        topic, _, host = queue.partition(".")
+        if topic.endswith(_COMPUTE_TOPICS) and topic in expected and host.partition(".")[0] not in nodes:
+            expected[topic] -= before.consumers[queue]
+    return replace(before, consumers=expected)
 
 
 def unresponsive(before: Work, now: Work, writer: Collection[str]) -> tuple[str, ...]:

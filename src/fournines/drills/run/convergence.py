@@ -18,7 +18,7 @@ from fournines.drills.model.redundancy import Redundancy
 from fournines.drills.model.schedule import Timeline
 from fournines.drills.model.settings import ClientSettings
 from fournines.drills.observe.environment import Environment, Health
-from fournines.drills.observe.liveness import Work, unheard_of, unresponsive
+from fournines.drills.observe.liveness import Work, unheard_of, unresponsive, without_removed_computes
 from fournines.drills.run.preflight import Progress, wait_until_healthy
 from fournines.drills.store.writer import RunFolder
 from fournines.errors import GateTimeout
@@ -128,6 +128,7 @@ async def _stalled(env: Environment, settings: ClientSettings, before: Work, hea
         writer = await env.find(Target.DATABASE_WRITER, settings)
     healed_s_ago = time.monotonic() - healed_s
     now = await env.work()
+    before = without_removed_computes(before, now, env.nodes.keys())
     if said := next(iter(unresponsive(before, now, writer)), ""):
         return said, now.consumers is not None
     return unheard_of(before, now, healed_s_ago)
