@@ -10,7 +10,13 @@ from fournines.drills.checkers.stalled import no_stalled_connection
 from fournines.drills.clients.workloads.sql import connect
 from fournines.drills.model.operation import Pooled
 from fournines.drills.model.settings import SqlSettings
-from fournines.drills.observe.liveness import Work, unheard_of, unresponsive, without_removed_computes, working
+from fournines.drills.observe.liveness import (
+    Work,
+    unheard_of,
+    unresponsive,
+    without_removed_computes,
+    working,
+)
 from fournines.engine.compile import Blueprint
 from fournines.layers.database.health import STATE
 from fournines.layers.messaging.health import BROKER
