@@ -33,7 +33,7 @@ def test_the_layers_take_their_turns_in_the_order_that_labs_have_tested() -> Non
     assert order(Resume, lambda life: life.resume) == "membership ceph messaging ovn api instances api"
     assert order(Prepare, lambda life: life.depart) == "swift api instances ceph api"
     assert order(Forget, lambda life: life.depart) == (
-        "membership storage database messaging images etcd ovn ceph api")
+        "membership storage database messaging images etcd ovn ceph messaging api")
     assert order(Reset, lambda life: getattr(life.restore, "before", ())) == "compute ovn"
     assert [layer.name for layer in reversed(LAYERS) if layer.lifecycle().upgrade.stop_first] == [
         "api", "messaging", "database"]
