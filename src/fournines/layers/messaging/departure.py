@@ -25,6 +25,7 @@ from fournines.layers.messaging.procedures import RETRIED
 
 PLACEMENT = "messaging.placement"
 COMPUTE_QUEUES = "messaging.compute queues"
+_END_OF_LIST = "end"   # erl_call prints nothing and exits with 0 if the query fails
 _TOOL_S = 600.0   # every queue changes its members by a Raft round
 
 
@@ -78,8 +79,7 @@ def forget(site: Site, departure: Departure) -> Work:
     if not members.leaving or site.cluster.pattern("messaging") == "active-passive":
         return Work()
     question = (package_files("fournines.layers.messaging") / "node" / "placement.erl").read_text("utf-8")
-    asked = {name: replace(health.asking(artifacts.query_address(site.cluster, site.cluster.node(name))),
-                           stdin=question) for name in members.staying}
+    asked = _ask(site, members.staying, question)
     survive = QueuesSurvive(members.names)
     stopped = (Invariant(f"the former broker of {name} does not run",
                          Not(OnAny(members.staying, Surely(Fact(health.BROKER, "running", Test.HAS, name)))),
@@ -94,6 +94,11 @@ def forget(site: Site, departure: Departure) -> Work:
     for name in members.names:
         work = work.then(Work(_steps(members, name)))
     return work
+
+
+def _ask(site: Site, brokers: tuple[str, ...], question: str) -> dict[str, Run]:
+    return {name: replace(health.asking(artifacts.query_address(site.cluster, site.cluster.node(name))),
+                          stdin=question) for name in brokers}
 
 
 def _steps(members: Split, name: str) -> tuple[Step, ...]:
@@ -117,22 +122,23 @@ def delete_compute_queues(site: Site, departure: Departure) -> Work:
     if departure.returns or not computes or site.cluster.pattern("messaging") == "active-passive":
         return Work()
     brokers = departure.split(departure.before.controllers)
-    pattern = rf"^compute(-alt)?\.({'|'.join(computes)})(\.|$)"   # Nova's host may be an FQDN
-    listing = f"rabbitmqctl --silent list_queues name | sed -nE {shlex.quote(f'/{pattern}/p')}"
-    probe = Probe(COMPUTE_QUEUES, dict.fromkeys(brokers.staying, _pipeline(listing)), _parse_queues)
+    pattern = f"^compute(-alt)?[.]({'|'.join(computes)})([.]|$)"   # Nova's host may be an FQDN
+    question = ('ready = rabbit_boot_state:get(), [io:format("~s~n", [Name])'
+                ' || {resource, <<"/">>, _, Name} <- rabbit_amqqueue:list_names(),'
+                f' re:run(Name, "{pattern}") =/= nomatch], io:put_chars("{_END_OF_LIST}").\n')
+    probe = Probe(COMPUTE_QUEUES, _ask(site, brokers.staying, question), _parse_queues)
+    delete = (f"rabbitmqctl --silent list_queues name | sed -nE {shlex.quote(f'/{pattern}/p')}"
+              " | xargs -rn1 rabbitmqctl delete_queue")
     step = brokers.step(
         f"messaging: delete the RPC queues of {name_list(computes)}",
         "a later compute of the same name would get the requests in them",
-        lambda _: (_pipeline(f"{listing} | xargs -rn1 rabbitmqctl delete_queue"),),
+        lambda _: (Run(("bash", "-o", "pipefail", "-c", delete), timeout_s=_TOOL_S),),
         done=Fact(COMPUTE_QUEUES, desired=()), healthy=health.SERVES)
     return Work((step,), (probe,))
 
 
-def _pipeline(script: str) -> Run:
-    return Run(("bash", "-o", "pipefail", "-c", script), timeout_s=_TOOL_S)
-
-
 def _parse_queues(reply: JsonValue) -> tuple[str, ...]:
-    if not isinstance(reply, dict):
+    lines = str(reply["stdout"]).split() if isinstance(reply, dict) else []
+    if lines[-1:] != [_END_OF_LIST]:
         raise Unreadable("not a list of queues")
-    return tuple(str(reply["stdout"]).split())
+    return tuple(lines[:-1])
