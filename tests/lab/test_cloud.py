@@ -15,7 +15,8 @@ from lab.controlplane import ControlPlane, Done
 
 pytestmark = pytest.mark.on_lab("cloud")
 
-changes_nodes = pytest.mark.on_lab("cloud", area="cloud-nodes")
+changes_controllers = pytest.mark.on_lab("cloud", area="cloud-controllers")
+changes_computes = pytest.mark.on_lab("cloud", area="cloud-computes")
 COMPUTES = {"cmp1", "cmp2"}
 MARK = "written-before-the-outage"
 PLAIN_TEXT = {
@@ -133,7 +134,7 @@ def test_a_volume_survives_the_loss_of_all_power(plane: ControlPlane, address: s
     assert in_guest(plane, address, "sudo head -n 1 /dev/vdb") == MARK
 
 
-@changes_nodes
+@changes_controllers
 def test_a_restore_on_blank_controllers_brings_everything_back(plane: ControlPlane, address: str,
                                                                tmp_path: Path) -> None:
     def listed() -> dict[str, list[str]]:
@@ -156,7 +157,7 @@ def test_a_restore_on_blank_controllers_brings_everything_back(plane: ControlPla
     plane.assert_no_plan()
 
 
-@changes_nodes
+@changes_controllers
 def test_the_first_controller_is_replaced(plane: ControlPlane, address: str) -> None:
     boot = in_guest(plane, address, "cat /proc/sys/kernel/random/boot_id")
     # It is refused until Ceph has noticed the loss, which takes longer than a lab's reinstallation.
@@ -166,7 +167,7 @@ def test_the_first_controller_is_replaced(plane: ControlPlane, address: str) -> 
     plane.assert_no_plan()
 
 
-@changes_nodes
+@changes_computes
 def test_a_replaced_compute_keeps_its_instance(plane: ControlPlane, address: str) -> None:
     host = host_of(plane)
     for command in (("lab", "reinstall", host), ("node", "replace", host, "--yes")):
@@ -177,7 +178,7 @@ def test_a_replaced_compute_keeps_its_instance(plane: ControlPlane, address: str
     assert host_of(plane) == host
 
 
-@changes_nodes
+@changes_computes
 def test_a_compute_is_added_and_removed_with_its_records(plane: ControlPlane, address: str) -> None:
     def records() -> list[bool]:
         return ["cmp3" in openstack(plane, *command.split()) for command in (
