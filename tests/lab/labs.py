@@ -97,6 +97,15 @@ def _only_membership() -> dict[str, str]:
 
 _CLOUD, _ACTIVE_PASSIVE = EXAMPLES / "cloud.yaml", EXAMPLES / "three-node-active-passive.yaml"
 
+WITHOUT_CEPH = {
+    "storage, ": "",
+    "  ceph:\n    file_size: 10GiB ": "  images: {} ",
+    ", cinder]": "]",
+    "    volume_backups: {} ": "",
+    "    hypervisor: qemu ": "    disks: local\n    hypervisor: qemu ",
+}
+"""The changes that take Ceph and Cinder out of the cloud example, which leaves CPU for other services."""
+
 VIRTUAL_COMPUTE = {
     "[controller, storage]": "[controller, storage, gateway]", "[storage]": "[storage, compute]",
     "172.24.6.0/24": "172.24.6.0/24, gateway: 172.24.6.1",
@@ -136,9 +145,8 @@ LABS: Mapping[str, Recipe] = {
     "cloud": _cloud(RELEASES[0]),
     "cloud-2026.2": _cloud("2026.2"),
     "optional-services": Recipe(_CLOUD, {
-        "cluster: cloud": "cluster: optionaltest",
-        "neutron, cinder]": "neutron, cinder, swift, octavia, heat, horizon]\n    s3: true",
-        "  ovn:\n": "  swift: {plain_directory: true, part_power: 6}\n  ovn:\n",
+        "cluster: cloud": "cluster: optionaltest", **WITHOUT_CEPH,
+        "neutron]": "neutron, octavia, heat, horizon]",
         "    hypervisor: qemu": "    consoles: [novnc, spice]\n    hypervisor: qemu"}),
     "instance-recovery": Recipe(_CLOUD, {
         "cluster: cloud": "cluster: recovertest", "cinder]": "cinder, masakari]", **_second_link(),
@@ -146,6 +154,7 @@ LABS: Mapping[str, Recipe] = {
     "production": Recipe(EXAMPLES / "production-lab.yaml",
                          {"cluster: production-lab": "cluster: productiontest"}, healthy_within_s=1800.0),
     "quotas": Recipe(OWN_FILES / "quotas.yaml"),
+    "swift": Recipe(OWN_FILES / "swift.yaml"),
     "ceph": Recipe(OWN_FILES / "ceph.yaml"),
     "virtual-machine": Recipe(OWN_FILES / "virtual-machine.yaml", later=VIRTUAL_COMPUTE),
     # The next two have a longer recovery target than their example, because the lab host is busy.

@@ -9,15 +9,9 @@ import pytest
 from lab.cloud import BOOT_ID, create_instance, host_of, in_guest
 from lab.conftest import on
 from lab.controlplane import EXAMPLE, ControlPlane, up_and_applied
+from lab.labs import WITHOUT_CEPH
 
-CHANGES = {
-    "cluster: cloud": "cluster: nocephtest",
-    "storage, ": "",
-    "  ceph:\n    file_size: 10GiB ": "  images: {} ",
-    ", cinder]": "]",
-    "    volume_backups: {} ": "",
-    "    hypervisor: qemu ": "    disks: local\n    hypervisor: qemu ",
-}
+CHANGES = {"cluster: cloud": "cluster: nocephtest", **WITHOUT_CEPH}
 
 
 @pytest.fixture(scope="module")

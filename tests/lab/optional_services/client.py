@@ -48,3 +48,11 @@ def eventually(find: Callable[[], Found], what: str, pause_s: float = 15.0) -> F
             time.sleep(pause_s)
         else:
             return found
+
+
+def wait_for(plane: ControlPlane, thing: str, status: str = "available") -> None:
+    def settled() -> str:
+        found = openstack(plane, f"{thing} -fvalue -cstatus")
+        return found if found == status or "error" in found.lower() else ""
+
+    assert eventually(settled, f"{thing} is not {status}", 3.0) == status

@@ -1,5 +1,5 @@
-"""examples/cloud.yaml with Swift, Octavia, Heat, Horizon and SPICE: each is used, and used again while the
-VIP holder is off. The tests build on one another, in this order. It takes 20 GB, so Telemetry has its own.
+"""A cloud with Octavia, Heat, Horizon and SPICE: each is used, and used again while the VIP holder is off.
+The tests build on one another, in this order.
 """
 
 from __future__ import annotations
@@ -9,15 +9,14 @@ from dataclasses import dataclass
 
 import pytest
 
+from lab.cloud import create_instance
 from lab.controlplane import ControlPlane
-from lab.optional_services import heat, octavia, swift, web
+from lab.optional_services import heat, octavia, web
 from lab.optional_services.browser import Browser
 from lab.optional_services.client import eventually, shown, tempest_passes
-from lab.test_cloud import address  # noqa: F401 - a fixture
 
-pytestmark = [pytest.mark.on_lab("optional-services"), pytest.mark.destroys_lab,
-              pytest.mark.usefixtures("address")]
-each_service = pytest.mark.parametrize("service", [swift, octavia, heat],
+pytestmark = [pytest.mark.on_lab("optional-services"), pytest.mark.destroys_lab]
+each_service = pytest.mark.parametrize("service", [octavia, heat],
                                        ids=lambda module: module.__name__.rpartition(".")[2])
 
 
@@ -28,6 +27,11 @@ class Outage:
     """The browser's session, which that node has served."""
     stack: str
     """A stack that the node's engine was working on."""
+
+
+@pytest.fixture(scope="module", autouse=True)
+def instance(plane: ControlPlane) -> None:
+    create_instance(plane, with_volume=False)
 
 
 @pytest.fixture(scope="module")
@@ -47,14 +51,6 @@ def test_use(plane: ControlPlane, service) -> None:
     service.use(plane, "healthy")
 
 
-def test_an_object_is_stored_once_in_each_rack(plane: ControlPlane) -> None:
-    swift.every_node_has(plane, 1)
-
-
-def test_an_s3_client_reads_the_same_object(plane: ControlPlane) -> None:
-    swift.read_with_s3(plane, "healthy")
-
-
 def test_the_dashboard_lists_the_instance(plane: ControlPlane, window: Browser) -> None:
     assert web.list_instances(plane, window, "healthy") == web.vip_holder(plane)
 
@@ -63,7 +59,7 @@ def test_a_spice_console_opens(plane: ControlPlane, window: Browser) -> None:
     web.open_console(plane, window, "healthy")
 
 
-@pytest.mark.parametrize("regex", ["object_storage", "heat_tempest", "octavia_tempest"])
+@pytest.mark.parametrize("regex", ["heat_tempest", "octavia_tempest"])
 def test_tempest_passes(plane: ControlPlane, regex: str) -> None:
     tempest_passes(plane, regex)
 
@@ -97,6 +93,6 @@ class TestWithAControllerOff:
         heat.fails_and_can_be_updated(plane, outage.stack)
 
 
-def test_the_controller_returns_and_gets_the_object_that_it_missed(plane: ControlPlane) -> None:
+def test_the_controller_returns(plane: ControlPlane) -> None:
     plane.wait_healthy()
-    swift.every_node_has(plane, 2)
+    plane.assert_no_plan()

@@ -12,7 +12,7 @@ from lab.optional_services.client import eventually, shown, tempest_passes
 from lab.test_cloud import address  # noqa: F401 - a fixture
 
 pytestmark = pytest.mark.usefixtures("address")
-CHANGES = {"cluster: cloud": "cluster: metertest",
+CHANGES = {"cluster: cloud": "cluster: metertest", "    volume_backups: {} ": "",
            "neutron, cinder]": "neutron, cinder, gnocchi, aodh, ceilometer]\n    notifications: true"}
 
 

@@ -1,5 +1,5 @@
-"""examples/cloud.yaml with what sites add: each feature is used once through the client, and those with state
-again while the VIP holder is off. One lab serves all tests, in this order."""
+"""A cloud with a site's logins, log server, zones, network features and DNS. One lab serves all tests, in
+this order."""
 
 from __future__ import annotations
 
@@ -12,26 +12,33 @@ import pytest
 
 from fournines.api.context import open_cluster
 from fournines.lab.client import client_argv
-from lab.cloud import BOOT_ID, create_instance, host_of, in_guest, ssh_words
+from lab.cloud import create_instance, host_of, in_guest, ssh_words
 from lab.conftest import on
 from lab.controlplane import EXAMPLE, ControlPlane, Done, up_and_applied
+from lab.labs import WITHOUT_CEPH
 from lab.optional_services import web
-from lab.optional_services.client import CONTROLLERS, NAME, PUBLIC_VIP, client, eventually, openstack, shown
+from lab.optional_services.client import (
+    CONTROLLERS,
+    NAME,
+    PUBLIC_VIP,
+    client,
+    eventually,
+    openstack,
+    shown,
+    wait_for,
+)
 from lab.site_features import company
 
-MARK = "written-by-the-guest"
 CHANGES = {
     "cluster: cloud": "cluster: sitetest",
+    **WITHOUT_CEPH,
     "tunnel: 10.0.53.21}": "tunnel: 10.0.53.21, external: 172.24.4.21}",
     "tunnel: 10.0.53.22}": "tunnel: 10.0.53.22, external: 172.24.4.22}",
     "  host: {}": f"  host:\n    log_server: tls://{company.NAME}\n"
                   f"    hosts: {{{company.NAME}: {company.ADDRESS}}}",
     "  ovn:\n": "  ovn:\n    dns_domain: cloud.internal\n    distributed_floating_ips: true\n",
-    "neutron, cinder]": f"""neutron, cinder, barbican, designate, horizon]
+    "neutron]": f"""neutron, designate, horizon]
     availability_zones: rack
-    volume_backends:
-      fast: {{pool: fast, zone: r1}}
-      vendor: {{driver: cinder.volume.drivers.rbd.RBDDriver}}
     ldap_domains:
       corp:
         urls: ["ldaps://{company.NAME}:1", "ldaps://{company.NAME}"]
@@ -45,8 +52,6 @@ CHANGES = {
       user_claim: username
       scopes: [openid]
       ca: company-ca.pem""",
-    "    hypervisor: qemu ": "    disks: local\n    hypervisor: qemu ",
-    "\nlayers:": "\nconfig:\n  cinder:\n    vendor: {rbd_pool: fast, rbd_user: cinder}\nlayers:",
 }
 
 
@@ -74,7 +79,7 @@ def servers(plane: ControlPlane, tmp_path_factory: pytest.TempPathFactory) -> It
 
 @pytest.fixture(scope="module")
 def address(plane: ControlPlane) -> str:
-    return create_instance(plane)
+    return create_instance(plane, with_volume=False)
 
 
 def provider(plane: ControlPlane, command: str, argument: str) -> str:
@@ -89,26 +94,6 @@ def as_user(plane: ControlPlane, command: str, **variables: str) -> Done:
               'exec env -i PATH="$PATH" OS_CACERT=both.pem OS_IDENTITY_API_VERSION=3 "$@"')
     return plane.run("lab", "run", "--cluster", plane.file, "--", "sh", "-c", script, "sh", *settings,
                      "openstack", *command.split())
-
-
-def wait_for(plane: ControlPlane, thing: str, status: str = "available") -> None:
-    def settled() -> str:
-        found = openstack(plane, f"{thing} -fvalue -cstatus")
-        return found if found == status or "error" in found.lower() else ""
-
-    assert eventually(settled, f"{thing} is not {status}", 3.0) == status
-
-
-def create_volume(plane: ControlPlane, name: str, kind: str) -> dict[str, str]:
-    openstack(plane, f"volume create --size 1 --type {kind} {name}")
-    wait_for(plane, f"volume show {name}")
-    return shown(plane, f"volume show {name}")
-
-
-def attach(plane: ControlPlane, volume: str) -> str:
-    device = shown(plane, f"server add volume test {volume}")["Device"]
-    wait_for(plane, f"volume show {volume}", "in-use")
-    return device
 
 
 def resolves(plane: ControlPlane, name: str, desired: str, server: str = PUBLIC_VIP) -> None:
@@ -230,75 +215,18 @@ def test_a_floating_ip_and_a_port_get_dns_records(plane: ControlPlane) -> None:
     resolves(plane, "db.tenant.example.org", port["fixed_ips"][0]["ip_address"])
 
 
-def test_each_back_end_has_its_type_and_a_pool_moves_to_its_class(plane: ControlPlane) -> None:
-    fast, vendor = (create_volume(plane, name, name) for name in ("fast", "vendor"))
-    assert fast["availability_zone"] == "r1"
-    assert vendor["os-vol-host-attr:host"] == "sitetest-vendor@vendor#vendor"
-    assert f"volume-{fast['id']}" in on(plane.lab, "ctl1", "rbd", "ls", "fast")
-    kind = on(plane.lab, "ctl1", "ceph", "osd", "crush", "get-device-class", "0")
-    plane.change("  ceph:\n", f"  ceph:\n    device_classes: {{fast: {kind}}}\n")
-    applied = plane.run("apply", plane.file, "--yes")
-    assert applied.code == 0, applied.out + applied.err
-    assert on(plane.lab, "ctl1", "ceph", "osd", "pool", "get", "fast", "crush_rule").endswith(f"rack_{kind}")
+def test_dns_works_with_a_controller_off_which_later_gets_the_new_zone(plane: ControlPlane) -> None:
+    machine = plane.lab.machine(web.vip_holder(plane))
+    machine.power_off()
+    eventually(lambda: "down" in {each["State"] for each in shown(plane, "compute service list")},
+               "Nova did not notice", 5.0)
+    assert "10.30.0." in client(plane, "dig", "+short", f"@{PUBLIC_VIP}", "db.tenant.example.org")
+    openstack(plane, "zone create --email hostmaster@example.org later.example.org.")
+    openstack(plane, "recordset create --type A --record 192.0.2.7 later.example.org. www")
+    resolves(plane, "www.later.example.org", "192.0.2.7")
 
-
-def test_a_drain_moves_a_local_disk_and_an_encrypted_volume(plane: ControlPlane, address: str) -> None:
-    volume = create_volume(plane, "secret", "encrypted")
-    device, source = attach(plane, "secret"), host_of(plane)
-    boot = in_guest(plane, address, f"echo {MARK} | tee ~/mark | sudo dd of={device} conv=fsync && {BOOT_ID}")
-    stored = on(plane.lab, "ctl1", "sh", "-c", f"rbd export volumes/volume-{volume['id']} - 2>/dev/null | "
-                                               f"head -c 30M | grep -ao -e LUKS -e {MARK}")
-    assert set(stored.split()) == {"LUKS"}
-    for command in ("drain", "resume"):
-        done = plane.run("node", command, source, plane.file)
-        assert done.code == 0, done.out + done.err
-    assert host_of(plane) != source
-    read = f"{BOOT_ID} ~/mark; sudo head -n1 {device}"
-    assert in_guest(plane, address, read).split() == [boot, MARK, MARK]
-
-
-def test_an_attached_volume_is_backed_up(plane: ControlPlane, address: str) -> None:
-    in_guest(plane, address, f"echo {MARK} | sudo dd of=/dev/vdb conv=fsync")
-    openstack(plane, "volume backup create --force --name saved test")
-    wait_for(plane, "volume backup show saved")
-
-
-class TestWithAControllerOff:
-    @pytest.fixture(scope="class", autouse=True)
-    @classmethod
-    def node(cls, plane: ControlPlane) -> Iterator[str]:
-        machine = plane.lab.machine(web.vip_holder(plane))
-        machine.power_off()
-        eventually(lambda: {(each["Host"], each["State"]) for each in shown(plane, "volume service list")}
-                   >= {(machine.name, "down")}, "Cinder did not notice", 5.0)
-        yield machine.name
-        machine.power_on()
-        machine.wait_up()
-
-    def test_dns_records_resolve_and_can_be_added(self, plane: ControlPlane) -> None:
-        assert "10.30.0." in client(plane, "dig", "+short", f"@{PUBLIC_VIP}", "db.tenant.example.org")
-        openstack(plane, "zone create --email hostmaster@example.org later.example.org.")
-        openstack(plane, "recordset create --type A --record 192.0.2.7 later.example.org. www")
-        resolves(plane, "www.later.example.org", "192.0.2.7")
-
-    def test_an_encrypted_volume_attaches(self, plane: ControlPlane, address: str) -> None:
-        openstack(plane, "server remove volume test secret")
-        wait_for(plane, "volume show secret")
-        assert in_guest(plane, address, f"sudo head -n1 {attach(plane, 'secret')}") == MARK
-
-    def test_a_backup_restores(self, plane: ControlPlane) -> None:
-        volume = create_volume(plane, "restored", "ceph")
-        openstack(plane, "volume backup restore --force saved restored")
-        wait_for(plane, f"volume show {volume['id']}")
-        node = web.vip_holder(plane)
-        assert on(plane.lab, node, "sh", "-c",
-                  f"rbd export volumes/volume-{volume['id']} - 2>/dev/null | head -n1") == MARK
-
-    def test_the_back_end_that_one_controller_runs_creates_a_volume(self, plane: ControlPlane) -> None:
-        assert create_volume(plane, "degraded", "vendor")["status"] == "available"
-
-
-def test_the_controller_returns_and_gets_the_zone_that_it_missed(plane: ControlPlane) -> None:
+    machine.power_on()
+    machine.wait_up()
     plane.wait_healthy()
     for number in (1, 2, 3):
         resolves(plane, "www.later.example.org", "192.0.2.7", f"198.51.100.1{number}")

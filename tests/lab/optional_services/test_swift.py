@@ -1,12 +1,25 @@
-"""Swift through the openstack client."""
+"""Swift and its S3 API, also while the VIP holder is off."""
 
 from __future__ import annotations
 
 import os
 
+import pytest
+
 from lab.conftest import on
 from lab.controlplane import ControlPlane
-from lab.optional_services.client import CONTROLLERS, NAME, client, eventually, openstack, shown
+from lab.optional_services import web
+from lab.optional_services.client import (
+    CONTROLLERS,
+    NAME,
+    client,
+    eventually,
+    openstack,
+    shown,
+    tempest_passes,
+)
+
+pytestmark = [pytest.mark.on_lab("swift"), pytest.mark.destroys_lab]
 
 SIZE = 1_000_003   # no other object has it
 
@@ -35,8 +48,42 @@ def read_with_s3(plane: ControlPlane, name: str) -> None:
     assert (folder / "copy").read_bytes() == (folder / "objects" / name).read_bytes()
 
 
-def every_node_has(plane: ControlPlane, objects: int) -> None:
+def wait_for_replicas(plane: ControlPlane) -> None:
+    objects = len(list((plane.file.parent / "objects").iterdir()))
+
     def count(node: str) -> int:
         return len(on(plane.lab, node, "find", "/srv/node", "-name", "*.data", "-size", f"{SIZE}c").split())
 
     eventually(lambda: {count(node) for node in CONTROLLERS} == {objects}, "a replica is missing")
+
+
+def test_a_second_apply_has_nothing_to_do(plane: ControlPlane) -> None:
+    plane.wait_healthy()
+    plane.assert_no_plan()
+
+
+def test_an_object_is_stored_once_in_each_rack(plane: ControlPlane) -> None:
+    use(plane, "healthy")
+    wait_for_replicas(plane)
+
+
+def test_an_s3_client_reads_the_same_object(plane: ControlPlane) -> None:
+    use(plane, "for-s3")
+    read_with_s3(plane, "for-s3")
+
+
+def test_tempest_passes(plane: ControlPlane) -> None:
+    tempest_passes(plane, "object_storage")
+
+
+def test_a_controller_returns_and_gets_the_object_that_it_missed(plane: ControlPlane) -> None:
+    machine = plane.lab.machine(web.vip_holder(plane))
+    machine.power_off()
+    eventually(lambda: shown(plane, "object store account show"), "the APIs did not recover")
+    use(plane, "degraded")
+
+    machine.power_on()
+    machine.wait_up()
+
+    plane.wait_healthy()
+    wait_for_replicas(plane)
