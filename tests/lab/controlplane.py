@@ -95,7 +95,8 @@ class ControlPlane:
         out, err = process.communicate(timeout=timeout_s)
         return Done(process.returncode, out, err)
 
-    def under_load(self, *commands: str, timeout_s: float = 2400.0) -> dict[str, int]:
+    def under_load(self, *commands: str, timeout_s: float = 2400.0,
+                   skip: Iterable[str] = ()) -> dict[str, int]:
         """Run shell commands in turn while the drill's clients work. Each must succeed, no acknowledged write
         may be lost, and every invariant must hold afterwards. Returns the failed requests of each path.
 
@@ -103,7 +104,8 @@ class ControlPlane:
         request does not count if its client timed out while the host had no idle CPU.
         """
         bin_first = f"PATH={shlex.quote(str(Path(sys.executable).parent))}:$PATH"
-        done = self.run("drill", "run", "no-fault", self.file, "--json", "--during",
+        skipped = [f"--skip={path}" for path in skip]
+        done = self.run("drill", "run", "no-fault", self.file, *skipped, "--json", "--during",
                         " && ".join((bin_first, *commands)), timeout_s=timeout_s)
         assert done.out, done.err
         result = json.loads(done.out)
