@@ -50,6 +50,11 @@ def attach(plane: ControlPlane, volume: str) -> str:
     return device
 
 
+def test_a_second_apply_has_nothing_to_do(plane: ControlPlane) -> None:
+    plane.wait_healthy()
+    plane.assert_no_plan()
+
+
 def test_each_back_end_has_its_type_and_a_pool_moves_to_its_class(plane: ControlPlane) -> None:
     fast, vendor = (create_volume(plane, name, name) for name in ("fast", "vendor"))
     assert fast["availability_zone"] == "r1"

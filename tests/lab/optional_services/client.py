@@ -1,4 +1,4 @@
-"""What the checks of all optional services share. They expect the instance of ``test_cloud.address``."""
+"""What the checks of all optional services share. Most expect the instance of ``create_instance``."""
 
 from __future__ import annotations
 
