@@ -8,6 +8,7 @@ from collections.abc import Iterable, Iterator
 from contextlib import ExitStack, contextmanager
 
 from fournines.layers.loadbalancer.tls_config import SOCKET
+from lab.cloud import host_of
 from lab.conftest import on
 from lab.controlplane import ControlPlane
 from lab.optional_services.browser import Browser, browser
@@ -72,5 +73,13 @@ def log_in_at_the_vip_holder(plane: ControlPlane, window: Browser) -> None:
 def open_console(plane: ControlPlane, window: Browser, name: str) -> None:
     url = shown(plane, "console url show --spice test")["url"]
     window.open(url)
-    window.wait_until(SCREEN_IS_DRAWN)
+    try:
+        window.wait_until(SCREEN_IS_DRAWN)
+    except AssertionError:
+        # spice-html5 drops a leading zero byte of its encrypted ticket. A reload makes a new ticket.
+        qemu_log = on(plane.lab, host_of(plane), "sh", "-c", "tail -n5 /var/log/libvirt/qemu/*.log")
+        if "failed to decrypt RSA encrypted password" not in qemu_log:
+            raise
+        window.open(url)
+        window.wait_until(SCREEN_IS_DRAWN)
     window.save_screenshot(plane.file.parent / f"spice-{name}.png")
