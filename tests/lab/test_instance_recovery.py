@@ -145,6 +145,7 @@ def test_a_fenced_compute_can_be_replaced(plane: ControlPlane, address: str) -> 
     assert in_guest(plane, address, "sudo head -n 1 /dev/vdb") == MARK
 
 
+@pytest.mark.on_lab("instance-recovery", area="instance-recovery-drills")
 @pytest.mark.parametrize("fault", ["power-off", "freeze", "isolate"])
 def test_the_drills_find_no_violation(plane: ControlPlane, fault: str) -> None:
     said = plane.run("drill", "run", f"{fault}-instance-host", plane.file, "--json", timeout_s=3600.0)
