@@ -124,6 +124,7 @@ def test_nothing_is_evacuated_until_the_bmc_answers(plane: ControlPlane, address
     assert openstack(plane, *service).split() == ["enabled", "up"]
 
 
+@pytest.mark.on_lab("instance-recovery", area="instance-recovery-operations")
 def test_a_planned_reboot_is_not_fenced(plane: ControlPlane, address: str) -> None:  # noqa: F811
     def fenced() -> str:
         return on(plane.lab, "ctl1", "sh", "-c",
@@ -135,6 +136,7 @@ def test_a_planned_reboot_is_not_fenced(plane: ControlPlane, address: str) -> No
     assert in_guest(plane, address, BOOT_ID) == boot
 
 
+@pytest.mark.on_lab("instance-recovery", area="instance-recovery-operations")
 def test_a_fenced_compute_can_be_replaced(plane: ControlPlane, address: str) -> None:  # noqa: F811
     in_guest(plane, address, f"echo {MARK} | sudo dd of=/dev/vdb conv=fsync")
     source = host_of(plane)

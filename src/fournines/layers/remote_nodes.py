@@ -10,7 +10,7 @@ switches refuses unless the compute is lost to all members. Pacemaker then conne
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 from typing import Any
 
@@ -97,14 +97,20 @@ def resources(cluster: Cluster, timers: Timers, levels: Iterable[int] = ()) -> R
                                    Restriction("l_on_members", f"!^{_CLONE}$", "cluster")))
 
 
-def before_nova(cluster: Cluster) -> tuple[Step, ...]:
+def connection_of(node: str) -> str:
+    """The name of the step that lets Pacemaker connect to a joining compute."""
+    return f"instances: let Pacemaker connect to the new {node}"
+
+
+def before_nova(cluster: Cluster, joining: Collection[str] = ()) -> tuple[Step, ...]:
     """The step that waits until nova-compute may start, in clusters with remote nodes."""
     fenced = OfCompute(tuple(node.name for node in cluster.controllers), STATES, "ban", "fenced")
+    connections = tuple(connection_of(node.name) for node in cluster.remote_nodes if node.name in joining)
     step = Step("compute: wait until Pacemaker watches the node", On.EACH,
                 {node.name: () for node in cluster.remote_nodes},
                 "nova-compute starts only on a node that Pacemaker would fence", unless=Fact(PERMITTED),
                 only_if=Not(Surely(fenced)), refusal="it was fenced; run fournines node resume for it",
-                until=Gate(Fact(PERMITTED), CONNECTED_S))
+                until=Gate(Fact(PERMITTED), CONNECTED_S), needs=connections)
     return (step,) if cluster.remote_nodes else ()
 
 

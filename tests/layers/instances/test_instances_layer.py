@@ -153,13 +153,19 @@ def test_a_resume_ends_the_recovery_before_nova_may_start(context):
         "instances: end the forced down state of cmp1 in Nova"]
 
 
-@pytest.mark.parametrize(("returns", "last"), [(True, "let Pacemaker connect to cmp2"),
-                                               (False, "disconnect Pacemaker from cmp2")])
-def test_a_compute_departs_only_when_no_recovery_is_due(context, returns, last):
+@pytest.mark.parametrize("returns", [True, False])
+def test_a_compute_departs_only_when_no_recovery_is_due(context, returns):
     site = context.site
     work = departure.prepare(site, Departure(site.cluster, ("cmp2", "sto1"), site.controllers, returns))
     assert [each.name for each in work.requires] == ["no recovery of cmp2 is due"]
-    assert work.steps[-1].name == f"instances: {last}"
+    assert work.steps[-1].name == "instances: disconnect Pacemaker from cmp2"
+
+
+def test_pacemaker_connects_to_a_replaced_compute_only_once_pacemaker_remote_runs(context):
+    joining = replace(context.opened, joining=frozenset({"cmp2"})).blueprint(context.store)
+    connect = remote_nodes.connection_of("cmp2")
+    assert "instances: start pacemaker_remote.service" in graph.ancestors(joining.needs, connect)
+    assert connect in graph.ancestors(joining.needs, "compute: wait until Pacemaker watches the node")
 
 
 def test_a_replaced_compute_is_enabled_by_the_apply_that_follows(context):

@@ -105,7 +105,7 @@ def _contribute(site: Site) -> Contribution:
     joining = tuple(name for name in nodes if name in site.joining)
     steps = (*checks, *encryption.steps(site, nodes, artifacts.LIBVIRT_UNIT),
              *identity.steps(joining, site.release.command(*identity.PYTHON)),
-             *remote_nodes.before_nova(site.cluster))
+             *remote_nodes.before_nova(site.cluster, joining))
     packages = sorted((*site.distribution.packages.hypervisor, *site.release.packages["compute"]))
     return Contribution(
         packages=dict.fromkeys(nodes, (*packages, *spec.console_packages(site.distro),

@@ -38,7 +38,7 @@ def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
 
 
 def _steps(site: Site) -> tuple[Step, ...]:
-    """Both need computes that Nova knows."""
+    """Registering and enabling need computes that Nova knows."""
     computes = health.names(site)
     registered = health.Registered(site.controllers, computes)
     register = Step("instances: register the computes in Masakari", On.FIRST,
@@ -46,9 +46,10 @@ def _steps(site: Site) -> tuple[Step, ...]:
                     "Masakari evacuates only the hosts of a failover segment", unless=registered,
                     only_if=Answers(remote_nodes.RECORDED), refusal="Masakari and Nova must answer",
                     until=Gate(registered, _READY_S))
-    replaced = (step for node in computes if node in site.joining
-                for step in maintenance.enable(site, node).steps)
-    return tuple(replace(step, needs=(_NOVA_RUNS,), trailing=True) for step in (register, *replaced))
+    joining = [node for node in computes if node in site.joining]
+    connect = [maintenance.connect_replaced(site, node) for node in joining]
+    enable = [step for node in joining for step in maintenance.enable(site, node).steps]
+    return (*connect, *(replace(step, needs=(_NOVA_RUNS,), trailing=True) for step in (register, *enable)))
 
 
 def _contribute(site: Site) -> Contribution:

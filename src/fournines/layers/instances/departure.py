@@ -9,9 +9,9 @@ from fournines.layers.layer import Site
 
 
 def prepare(site: Site, departure: Departure) -> Work:
-    """A removed compute is not fenced when it stops. A reinstalled one joins as if it had not been fenced."""
+    """A removed compute is not fenced when it stops, and a reinstalled one not while it is deployed."""
+    settle = maintenance.end_recovery if departure.returns else maintenance.no_recovery_due
     work = Work()
     for node in departure.split(departure.before.remote_nodes).names:
-        work = work.then(maintenance.reconnect(site, node) if departure.returns else
-                         maintenance.no_recovery_due(site, node) + maintenance.disconnect(site, node))
+        work = work.then(settle(site, node)).then(maintenance.disconnect(site, node))
     return work

@@ -6,11 +6,11 @@ from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.operation import Work
 from fournines.blueprint.predicate import All, Answers, Fact, Not, OnAny, Predicate, Surely, Test
 from fournines.blueprint.requests import Run
-from fournines.blueprint.steps import Gate, On, Step
+from fournines.blueprint.steps import Gate, On, Step, start_of
 from fournines.layers.instances import health
-from fournines.layers.instances.artifacts import BANS, RECORDS
+from fournines.layers.instances.artifacts import BANS, RECORDS, UNIT
 from fournines.layers.layer import Site
-from fournines.layers.remote_nodes import CONNECTED_S, RECORDED, STATES, OfCompute
+from fournines.layers.remote_nodes import CONNECTED_S, RECORDED, STATES, OfCompute, connection_of
 
 _SEEN_S, _ENABLED_S = 120.0, 420.0
 _PROBE_OF = {BANS: STATES, RECORDS: RECORDED}
@@ -53,23 +53,40 @@ def drain(site: Site, node: str) -> Work:
     return Work(requires=(not_fenced,)) + disconnect(site, node)
 
 
-def reconnect(site: Site, node: str) -> Work:
-    """Each step ends one way in which the compute could still be evacuated."""
-    over = health.NoRecoveryDue(site.controllers, node)
-    why = "it is watched again, and nova-compute may start"
-    if site.cluster.specs.compute.disks == "local":
-        why += ", which deletes the local disks of evacuated instances"
-    return no_recovery_due(site, node).then(_step(
+def end_recovery(site: Site, node: str) -> Work:
+    """Each step ends one way in which the compute could still be evacuated. It stays banned as drained."""
+    close = _step(
         site, f"close the recovery of {node}", "its fencing is then no longer reported to Masakari",
-        (BANS, "drain", node), done=_has(site, node, STATES, "ban", "fenced", Test.NE), only_if=over,
-    )).then(_step(
+        (BANS, "drain", node), done=_has(site, node, STATES, "ban", "fenced", Test.NE),
+        only_if=health.NoRecoveryDue(site.controllers, node))
+    end_maintenance = _step(
         site, f"end Masakari's maintenance of {node}", "Masakari refuses notifications of it until then",
         (RECORDS, "end-maintenance", node), done=_has(site, node, RECORDED, "maintenance", False),
         only_if=Fact(RECORDED, f"{node}.busy", desired=False),
-        refusal="Masakari changes no host while it recovers one; run the command again afterwards",
-    )).then(_step(
-        site, f"let Pacemaker connect to {node}", why,
-        (BANS, "lift", node), done=_has(site, node, STATES, "ban", ""), only_if=over))
+        refusal="Masakari changes no host while it recovers one; run the command again afterwards")
+    return no_recovery_due(site, node).then(close).then(end_maintenance)
+
+
+def reconnect(site: Site, node: str) -> Work:
+    """Let Pacemaker connect to a drained or fenced compute."""
+    why = "it is watched again, and nova-compute may start"
+    if site.cluster.specs.compute.disks == "local":
+        why += ", which deletes the local disks of evacuated instances"
+    return end_recovery(site, node).then(_step(
+        site, f"let Pacemaker connect to {node}", why, (BANS, "lift", node),
+        done=_has(site, node, STATES, "ban", ""), only_if=health.NoRecoveryDue(site.controllers, node)))
+
+
+def connect_replaced(site: Site, node: str) -> Step:
+    """Lift the ban of a replaced compute once pacemaker-remote runs there. Pacemaker fences a node that
+    refuses the connections of all members. A newly added compute has no ban."""
+    lifted = Not(Surely(_has(site, node, STATES, "ban", "drained")))
+    return Step(connection_of(node), On.FIRST,
+                dict.fromkeys(site.established, (Run((BANS, "lift", node), timeout_s=_ENABLED_S),)),
+                "it was banned so that Pacemaker would not fence it during its deployment", unless=lifted,
+                only_if=All((Answers(STATES), OnAny((node,), Fact(health.RUNS)))),
+                refusal=f"read journalctl -u {UNIT} on {node}", until=Gate(lifted, _SEEN_S),
+                needs=(start_of("instances", UNIT),))
 
 
 def enable(site: Site, node: str) -> Work:
