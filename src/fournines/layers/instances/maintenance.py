@@ -67,13 +67,17 @@ def end_recovery(site: Site, node: str) -> Work:
     return no_recovery_due(site, node).then(close).then(end_maintenance)
 
 
-def reconnect(site: Site, node: str) -> Work:
-    """Let Pacemaker connect to a drained or fenced compute."""
+def _why_connect(site: Site) -> str:
     why = "it is watched again, and nova-compute may start"
     if site.cluster.specs.compute.disks == "local":
         why += ", which deletes the local disks of evacuated instances"
+    return why
+
+
+def reconnect(site: Site, node: str) -> Work:
+    """Let Pacemaker connect to a drained or fenced compute."""
     return end_recovery(site, node).then(_step(
-        site, f"let Pacemaker connect to {node}", why, (BANS, "lift", node),
+        site, f"let Pacemaker connect to {node}", _why_connect(site), (BANS, "lift", node),
         done=_has(site, node, STATES, "ban", ""), only_if=health.NoRecoveryDue(site.controllers, node)))
 
 
@@ -83,7 +87,7 @@ def connect_replaced(site: Site, node: str) -> Step:
     lifted = Not(Surely(_has(site, node, STATES, "ban", "drained")))
     return Step(connection_of(node), On.FIRST,
                 dict.fromkeys(site.established, (Run((BANS, "lift", node), timeout_s=_ENABLED_S),)),
-                "it was banned so that Pacemaker would not fence it during its deployment", unless=lifted,
+                _why_connect(site), unless=lifted,
                 only_if=All((Answers(STATES), OnAny((node,), Fact(health.RUNS)))),
                 refusal=f"read journalctl -u {UNIT} on {node}", until=Gate(lifted, _SEEN_S),
                 needs=(start_of("instances", UNIT),))
