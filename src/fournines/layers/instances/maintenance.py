@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.operation import Work
 from fournines.blueprint.predicate import All, Answers, Fact, Not, OnAny, Predicate, Surely, Test
@@ -85,12 +87,10 @@ def connect_replaced(site: Site, node: str) -> Step:
     """Lift the ban of a replaced compute once pacemaker-remote runs there. Pacemaker fences a node that
     refuses the connections of all members. A newly added compute has no ban."""
     lifted = Not(Surely(_has(site, node, STATES, "ban", "drained")))
-    return Step(connection_of(node), On.FIRST,
-                dict.fromkeys(site.established, (Run((BANS, "lift", node), timeout_s=_ENABLED_S),)),
-                _why_connect(site), unless=lifted,
-                only_if=All((Answers(STATES), OnAny((node,), Fact(health.RUNS)))),
-                refusal=f"read journalctl -u {UNIT} on {node}", until=Gate(lifted, _SEEN_S),
-                needs=(start_of("instances", UNIT),))
+    (step,) = _step(site, connection_of(node).removeprefix("instances: "), _why_connect(site),
+                    (BANS, "lift", node), done=lifted, only_if=OnAny((node,), Fact(health.RUNS)),
+                    refusal=f"read journalctl -u {UNIT} on {node}").steps
+    return replace(step, needs=(start_of("instances", UNIT),))
 
 
 def enable(site: Site, node: str) -> Work:
