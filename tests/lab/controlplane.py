@@ -6,6 +6,7 @@ import json
 import os
 import re
 import shlex
+import signal
 import ssl
 import subprocess
 import sys
@@ -33,6 +34,7 @@ from selection import RELEASES
 EXAMPLE = Path(__file__).resolve().parents[2] / "examples" / "three-controllers.yaml"
 HEALTHY_TIMEOUT_S = 600.0
 DEPLOY_TIMEOUT_S = 7200.0
+CLEANUP_TIMEOUT_S = 600.0
 _CACHE = str(wheels.cache().parents[1])   # the user's, or each lab would download the wheels again
 Event = dict[str, object]
 
@@ -56,6 +58,21 @@ class Done:
     def events(self) -> list[Event]:
         """The events of an apply, one JSON object per line."""
         return [json.loads(line) for line in self.out.splitlines() if line.startswith("{")]
+
+
+def wait_for_exit(process: subprocess.Popen[str], timeout_s: float) -> Done:
+    """Interrupt a command that times out, so that it cleans up and does not run beside the next test."""
+    try:
+        out, err = process.communicate(timeout=timeout_s)
+    except subprocess.TimeoutExpired as expired:
+        with process:
+            process.send_signal(signal.SIGINT)
+            try:
+                expired.add_note(process.communicate(timeout=CLEANUP_TIMEOUT_S)[1])
+            finally:
+                process.kill()
+        raise
+    return Done(process.returncode, out, err)
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,9 +108,7 @@ class ControlPlane:
 
     def run(self, *argv: str | Path, within: Sequence[str] = (), timeout_s: float = 1200.0) -> Done:
         """Run a command to completion."""
-        process = self.start(*argv, within=within)
-        out, err = process.communicate(timeout=timeout_s)
-        return Done(process.returncode, out, err)
+        return wait_for_exit(self.start(*argv, within=within), timeout_s)
 
     def under_load(self, *commands: str, timeout_s: float = 2400.0,
                    skip: Iterable[str] = ()) -> dict[str, int]:

@@ -15,7 +15,7 @@ from typing import Any
 
 import fournines
 from lab.cloud import openstack
-from lab.controlplane import ControlPlane, Done
+from lab.controlplane import ControlPlane, Done, wait_for_exit
 
 NOBODY = 65534
 NAME, PASSWORD = "observer", "made-up"
@@ -100,8 +100,7 @@ def read_until(process: subprocess.Popen[str], text: str) -> None:
 
 
 def finish(process: subprocess.Popen[str]) -> Done:
-    out, err = process.communicate(timeout=TIMEOUT_S)
-    return Done(process.returncode, out, err)
+    return wait_for_exit(process, TIMEOUT_S)
 
 
 def rows_of(done: Done) -> dict[str, Any]:
