@@ -34,8 +34,9 @@ def test_the_drain_of_a_controller(plane: ControlPlane) -> None:
 
 
 @pytest.mark.on_lab("cloud", area="cloud-reboot")
-def test_the_reboot_of_the_cloud(plane: ControlPlane) -> None:
-    fails_no_job(plane, "fournines reboot --yes", pace=SLOW_PACE)
+def test_the_reboot_of_a_controller_and_a_compute(plane: ControlPlane) -> None:
+    """With jobs, all five nodes can take an hour on two cores."""
+    fails_no_job(plane, "fournines reboot --node ctl1 --node cmp1 --yes", pace=SLOW_PACE)
 
 
 @pytest.mark.on_lab("cloud", area="cloud-rotation")
