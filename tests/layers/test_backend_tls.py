@@ -113,3 +113,8 @@ def test_ovn_members_are_counted_whatever_their_protocol() -> None:
         "Cluster ID: 1a2b\nAddress: ssl:10.0.0.1:16643\nStatus: cluster member\nRole: leader\nLeader: self\n"
         "Servers:\n    aaaa (aaaa at ssl:10.0.0.1:16643) (self)\n    bbbb (bbbb at tcp:10.0.0.2:6643)\n")})
     assert (status.servers, status.encrypted) == (2, True)
+
+
+def test_only_idle_connections_to_etcd_are_closed_early(stages: Stages) -> None:
+    sections = text(stages[max(Stage)], HAPROXY).split("\n\n")
+    assert [each.splitlines()[0] for each in sections if "timeout client 40000ms" in each] == ["listen etcd"]

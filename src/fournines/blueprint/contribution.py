@@ -68,6 +68,8 @@ class Listener:
     """Whether requests wait for a server outside the cluster, so that a retry would only wait again."""
     takes_uploads: bool = False
     """Whether a member may refuse a large request and close the connection without reading the body."""
+    idle_timer: str = "haproxy.tunnel.client"
+    """The timer after which a TCP listener closes an idle connection."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -105,6 +105,9 @@ DEFINITIONS: tuple[Definition, ...] = (
     Fixed("haproxy.tunnel.server", 28800, source="HAProxy 2.6 configuration manual, 4.2 timeout server, "
                                                  "timeout tunnel",
           because="It must outlast what clients keep in their pools, and a schema change on a large table."),
+    Fixed("haproxy.etcd.client", 40, source="HAProxy 2.6 configuration manual, 4.2 timeout client",
+          because="tooz has no TCP keepalive, so a connection that is idle during a failover fails a later "
+                  "lock. It waits 30 s for a response."),
     Fixed("haproxy.retries", 3, unit=Unit.COUNT,
           source="HAProxy 2.6 configuration manual, 4.2 retries, option redispatch; HA Guide line 1917",
           because="Each retry goes to another server, so three reach all servers of a usual cluster."),

@@ -29,7 +29,8 @@ def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
     return Exchange(listeners=(Listener("etcd", cluster.service_vip.name, backends.ETCD_PORT, "api",
                                         _members(cluster), check_path="/health", unit=artifacts.UNIT,
                                         mode="tcp" if cluster.tls.backends else "http",
-                                        member_tls=backends.uses_tls(cluster)),))
+                                        member_tls=backends.uses_tls(cluster),
+                                        idle_timer="haproxy.etcd.client"),))
 
 
 def _contribute(site: Site) -> Contribution:

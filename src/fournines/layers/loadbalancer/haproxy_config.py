@@ -260,7 +260,7 @@ def _abort_on_close(listener: Listener) -> Iterator[Line]:
 
 def _tcp(timers: Timers, listener: Listener) -> Iterator[Line]:
     yield ("option", "tcplog")
-    yield ("timeout", "client", _ms(timers, "haproxy.tunnel.client"))
+    yield ("timeout", "client", _ms(timers, listener.idle_timer))
     yield ("timeout", "server", _ms(timers, "haproxy.tunnel.server"))
     if listener.kind == "database":
         yield ("clitcpka-cnt", timers.count("tcp.sql_keepalive_probes"))
