@@ -117,8 +117,9 @@ async def environment_of(opened: Opened, via: Via, ssh_config: Path | None,
     paths = chosen_paths(options, opened.cluster, in_lab=lab is not None, progress=on_notice)
     chosen_jobs = job_settings(jobs, jobs_of(opened.cluster), options.flavor) if jobs else None
     small_flavor = lab is not None and chosen_jobs is not None and JobKind.SERVER in chosen_jobs.kinds
+    needs_tenant = small_flavor or bool(paths - {TenantPath.LISTINGS})
     prepare = preparing(paths, options, prefix, _accounts(opened, secrets), opened.state,
-                        partial(_guest_image, on_notice), small_flavor) if paths or small_flavor else None
+                        partial(_guest_image, on_notice), small_flavor) if needs_tenant else None
     can = may_here(opened, via)
     bmcs = _bmcs(opened, store) if power and lab is None and Capability.POWER in can else {}
     transports = transports_of(opened, via, ssh_config)
@@ -129,7 +130,8 @@ async def environment_of(opened: Opened, via: Via, ssh_config: Path | None,
             opened.cluster, transports, nodes, health_of(blueprint, nodes, paced=low_rates),
             clients_of(opened.cluster, opened.timers, secrets, arp=lab is not None, low_rates=low_rates,
                        planned_work=planned_work and lab is not None,
-                       uploads=TenantPath.IMAGES not in options.skip),
+                       uploads=TenantPath.IMAGES not in options.skip,
+                       with_listings=TenantPath.LISTINGS not in options.skip),
             machines={machine.name: machine for machine in lab.machines} if lab else {},
             can=can, bmcs=bmcs, members=blueprint.members, pinned=lab.pinned if lab else {},
             client_prefix=prefix, tenant=prepare,

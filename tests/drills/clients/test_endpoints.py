@@ -76,6 +76,15 @@ def test_a_lab_with_many_optional_services_gets_the_rates_of_a_cloud() -> None:
     assert {settings.periods_s[path] for path in settings.listings} == {CLOUD_LAB_LISTING_PERIOD_S}
 
 
+def test_without_listings_only_keystone_and_glance_are_asked() -> None:
+    cluster = load(EXAMPLES / "cloud.yaml", SPECS)
+    assert "Nova list" in clients_of(cluster, derive(cluster), Secrets())("run_1").listings
+    settings = clients_of(cluster, derive(cluster), Secrets(), with_listings=False)("run_1")
+    assert (settings.listings, settings.listing_headers) == ({}, {})
+    assert settings.keystone is not None
+    assert settings.glance_url
+
+
 def test_a_labs_low_rates_stay_high_enough_for_the_target() -> None:
     cluster = load(EXAMPLES / "three-controllers.yaml", SPECS)
     periods_s = clients_of(cluster, derive(cluster), Secrets(), low_rates=True)("run_1").periods_s

@@ -32,7 +32,7 @@ def test_a_lab_takes_every_path_that_is_not_skipped() -> None:
 
 def test_real_hosts_get_no_instance_without_an_image() -> None:
     taken, told = paths(TenantOptions(), in_lab=False)
-    assert taken == {"rpc", "transfer", "images"}
+    assert taken == {"rpc", "transfer", "images", "listings"}
     assert "--image" in told
 
 

@@ -35,8 +35,10 @@ def test_the_drain_of_a_controller(plane: ControlPlane) -> None:
 
 @pytest.mark.on_lab("cloud", area="cloud-reboot")
 def test_the_reboot_of_a_controller_and_a_compute(plane: ControlPlane) -> None:
-    """With jobs, all five nodes can take an hour on two cores."""
-    fails_no_job(plane, "fournines reboot --node ctl1 --node cmp1 --yes", pace=SLOW_PACE)
+    """With jobs, all five nodes can take an hour on two cores. With the listings too, the two controllers
+    that are not drained can be too busy for the reboot's health check."""
+    fails_no_job(plane, "fournines reboot --node ctl1 --node cmp1 --yes",
+                 pace=(*SLOW_PACE, "--skip", "listings"))
 
 
 @pytest.mark.on_lab("cloud", area="cloud-rotation")

@@ -78,12 +78,14 @@ def _pages(cluster: Cluster) -> dict[str, str]:
 
 def clients_of(cluster: Cluster, timers: Timers,
                secrets: Mapping[str, str], *, arp: bool = False, uploads: bool = True,
-               low_rates: bool = False, planned_work: bool = False) -> Callable[[str], ClientSettings]:
+               low_rates: bool = False, planned_work: bool = False,
+               with_listings: bool = True) -> Callable[[str], ClientSettings]:
     """A function from a run's name to its settings, with a path for everything that the cluster serves.
 
     ``arp``: the clients are on the VIP's network. ``low_rates``: send fewer requests, for a lab with little
     idle CPU. ``planned_work``: send somewhat fewer, for a lab that runs an operation meanwhile.
-    ``uploads``: also upload images.
+    ``uploads``: also upload images. ``with_listings``: also read from the APIs other than Keystone and
+    Glance.
     """
     host, ca = str(cluster.service_vip.address), "".join(tls.trusted(cluster, secrets).values())
     encrypted = backends.uses_tls(cluster)
@@ -113,6 +115,8 @@ def clients_of(cluster: Cluster, timers: Timers,
         listed = {path: service for service in chosen(cluster) if service.listing and service.name in urls
                   and (path := listing_path(service.title)) != GLANCE}
         listings = {path: urls[each.name] + each.listing for path, each in listed.items()} | _pages(cluster)
+        if not with_listings:
+            listed, listings = {}, {}
         periods_s = {**dict.fromkeys(listings, LISTING_PERIOD_S), **PERIOD_S,
                      **(PLANNED_WORK_PERIOD_S if planned_work else {})}
         if low_rates:

@@ -18,6 +18,7 @@ class TenantPath(StrEnum):
     VOLUME = "volume"
     TRANSFER = "transfer"
     IMAGES = "images"
+    LISTINGS = "listings"
 
 
 @dataclass(frozen=True, slots=True)
