@@ -31,3 +31,14 @@ def test_a_node_exits_although_its_shutdown_stopped_a_visitor(tmp_path: Path) ->
                 assert visitor.wait(30) == -signal.SIGKILL
             finally:
                 visitor.send_signal(signal.SIGCONT)
+
+
+def test_a_node_whose_init_has_exited_is_powered_off(tmp_path: Path) -> None:
+    """While a node reboots, its state file still names the former init."""
+    with subprocess.Popen(["true"]) as init:
+        pass
+    state = tmp_path / "machine.json"
+    state.write_text(json.dumps({"init": [init.pid, 0], "visitors": []}))
+    done = subprocess.run([sys.executable, join.__file__, "enter", state, "--", "true"], capture_output=True,
+                          text=True, check=False)
+    assert (done.returncode, done.stderr) == (1, "cannot enter the machine: it is powered off\n")

@@ -56,16 +56,22 @@ def start(groups: list[str], command: list[str]) -> None:
     os.execvp(command[0], command)  # noqa: S606 - no shell is wanted
 
 
+def _is_running(pid: int, started: int) -> bool:
+    """The start time tells a process from a later one with the same PID."""
+    try:
+        with open(f"/proc/{pid}/stat", encoding="ascii", errors="replace") as file:
+            return int(file.read().rpartition(")")[2].split()[19]) == started
+    except (FileNotFoundError, ProcessLookupError):
+        return False
+
+
 def enter(state: str, command: list[str]) -> None:
     """Exec the command in the node."""
     with open(state, encoding="utf-8") as file:
         machine = json.load(file)
-    if not machine["init"]:
+    if not machine["init"] or not _is_running(*machine["init"]):
         raise OSError("it is powered off")
-    pid, started = machine["init"]
-    with open(f"/proc/{pid}/stat", encoding="ascii", errors="replace") as file:
-        if int(file.read().rpartition(")")[2].split()[19]) != started:
-            raise OSError("it is powered off")
+    pid, _ = machine["init"]
     if transport := machine.get("door"):
         terminal = ["-t"] if command and os.isatty(0) and os.isatty(1) else []
         os.execvp(transport[0], [*transport[:-1], *terminal, transport[-1],  # noqa: S606 - as above
