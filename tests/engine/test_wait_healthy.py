@@ -78,6 +78,20 @@ async def test_a_problem_that_ended_during_the_full_check_is_not_reported(built:
     assert reported == [CHECKING_AGAIN]
 
 
+async def test_a_recovery_at_the_end_of_the_wait_gets_its_full_check(built: World) -> None:
+    within_s = 0.5
+    booting = [Failed("not started yet")] * 2
+    built.nodes["ctl3"].script(STATE, lambda _: booting.pop() if booting else built.state("ctl3"))
+    reported = []
+
+    def use_up_the_time(text: str, _: float) -> None:
+        reported.append(text)
+        asyncio.get_running_loop().timed_selector.now += within_s
+
+    assert not missing(await check(BLUEPRINT, built.nodes, within_s, use_up_the_time))
+    assert reported == [CHECKING_AGAIN]
+
+
 async def test_a_new_failure_during_the_wait_is_found(built: World) -> None:
     def progress(*_: object) -> None:
         built.asleep.clear()

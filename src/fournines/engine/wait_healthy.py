@@ -32,7 +32,8 @@ async def check(blueprint: Blueprint, nodes: Mapping[str, Node], within_s: float
     time. With ``metered``, the time counts from the last progress of an invariant that does not hold.
 
     A full check loads the nodes, and takes minutes while one boots. So after a failed one, only the unmet
-    invariants are polled and reported. Success always comes from a full check.
+    invariants are polled and reported. Success always comes from a full check, which is completed even after
+    the time is up.
     """
     checked: tuple[Checked, ...] | None = None
     unhealthy: Snapshot | None = None
@@ -72,7 +73,8 @@ async def check(blueprint: Blueprint, nodes: Mapping[str, Node], within_s: float
             async with metering(meters, probed, "", within_s) as movement:
                 await wait_until(poll, "every invariant holds", within_s, progress=progress, stop=stop,
                                  movement=movement)
-    if checked is None:   # also if the first poll did not finish in time
+    # If the time ran out before or during a full check, there is no result, or only an outdated one.
+    if checked is None or (unhealthy is None and missing(checked)):
         return evaluate(await observe_twice(probed, blueprint.probes, paced=paced))
     return checked
 
