@@ -9,7 +9,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from fournines.api import signals, tls_stages
-from fournines.api.connection import Via, connected, is_real
+from fournines.api.connection import Via, connected, is_cloud_lab, is_real
 from fournines.api.context import Notify, Opened, ignore
 from fournines.api.operations import roster
 from fournines.api.operations.backup.progress import refuse_half_loaded
@@ -100,7 +100,7 @@ async def apply_connected(opened: Opened, store: SecretStore, nodes: Mapping[str
 
             return await run_plan(plan, blueprint, nodes, tell, store.mask, stop=stopping, resumes=resumes,
                                   comes_late_s=_JOINED_S if members.joining else COMES_LATE_S,
-                                  work_timeout_s=opened.work_timeout_s)
+                                  paced=is_cloud_lab(opened, via), work_timeout_s=opened.work_timeout_s)
 
     changes = await pending(opened, store, nodes)
     blueprint = compiled(opened)
