@@ -1,0 +1,18 @@
+"""Designate, Barbican and Swift are added to a running cloud, and a member uses each."""
+
+from __future__ import annotations
+
+import pytest
+
+from fournines.drills.checkers.jobs import ALL_SUCCEED
+from lab.cloud import add_services
+from lab.cloud_work.tenant import SLOW_PACE, during, job_verdicts
+from lab.controlplane import ControlPlane
+
+pytestmark = [pytest.mark.on_lab("cloud-2026.2", area="data-jobs-2026.2"), pytest.mark.destroys_lab]
+
+
+def test_the_job_of_each_service_succeeds(plane: ControlPlane) -> None:
+    add_services(plane, "designate", "barbican", "swift")
+    jobs = ("--job=dns-record", "--job=secret", "--job=object")
+    assert ALL_SUCCEED in job_verdicts(plane, *during("sleep 60"), *jobs, *SLOW_PACE)
