@@ -27,7 +27,8 @@ class _Collected:
 
 def _long_lab_tests() -> list[pytest.Item]:
     collected = _Collected()
-    arguments = [str(ROOT / "tests" / "lab"), "--collect-only", "--assert=plain", "-qq", "-m", "long"]
+    # Collect all tests, as make test-long does. From tests/lab, pytest orders an ID's parameters differently.
+    arguments = [str(ROOT / "tests"), "--collect-only", "--assert=plain", "-qq", "-m", "long and lab"]
     with redirect_stdout(io.StringIO()) as output:
         exit_code = pytest.main(arguments, plugins=[collected])
     if exit_code:
