@@ -32,8 +32,8 @@ async def check(blueprint: Blueprint, nodes: Mapping[str, Node], within_s: float
     time. With ``metered``, the time counts from the last progress of an invariant that does not hold.
 
     A full check loads the nodes, and takes minutes while one boots. So after a failed one, only the unmet
-    invariants are polled and reported. Success always comes from a full check, which is completed even after
-    the time is up.
+    invariants are polled and reported. Success always comes from a full check. If the time runs out during
+    one, it is repeated without a limit.
     """
     checked: tuple[Checked, ...] | None = None
     unhealthy: Snapshot | None = None
