@@ -12,11 +12,12 @@ from cli.test_apply import run
 from fournines import api
 from fournines.blueprint.contribution import Contribution, Exchange, SecretKind, SecretNeed
 from fournines.blueprint.files import NodeFile
+from fournines.blueprint.requests import Failed
 from fournines.cluster.secrets import SecretStore
 from fournines.layers import tls
 from fournines.layers.api.services.keystone import FERNET_SECRET
 from fournines.layers.layer import Layer
-from store_cluster import FRONT, NODES, READ_BY_RULES, STORE, World, front
+from store_cluster import ACCOUNT, FRONT, NODES, READ_BY_RULES, STORE, World, front
 
 KEYS = "/etc/front.keys"
 RENEWS = {"fernet": "rotate_fernet_keys", "certificates": "renew_certificates"}
@@ -87,6 +88,18 @@ def test_with_apply_it_brings_no_other_change(opened, world, capsys, what):
     assert run("rotate", what, "--apply", "--yes") == 1
     assert "the nodes differ from the cluster file" in capsys.readouterr().err
     assert opened.secrets_file.read_bytes() == stored
+
+
+@pytest.mark.parametrize("what", RENEWS)
+def test_an_unanswered_probe_is_not_reported_as_a_difference(opened, world, capsys, what):
+    stored = opened.secrets_file.read_bytes()
+    for node in world.nodes.values():
+        node.script(ACCOUNT, Failed("timed out"))
+    assert run("rotate", what, "--apply", "--yes") == 1
+    error = capsys.readouterr().err
+    assert "it is unknown whether the nodes match the cluster file" in error
+    assert "timed out" in error
+    assert (world.changes(), opened.secrets_file.read_bytes()) == ([], stored)
 
 
 class Killed(BaseException):

@@ -37,10 +37,11 @@ async def check_hosts(opened: Opened, blueprint: Blueprint, nodes: Mapping[str, 
     return await preflight(opened.cluster, blueprint, opened.ports(), nodes)
 
 
-async def snapshot_for_plan(blueprint: Blueprint, nodes: Mapping[str, Node]) -> Snapshot:
+async def snapshot_for_plan(blueprint: Blueprint, nodes: Mapping[str, Node], *,
+                            paced: bool = False) -> Snapshot:
     """Run only the probes that planning needs. Unanswered ones are retried, to avoid needless starts."""
     needed = consulted_by(blueprint.steps, blueprint.nodes) | {(node, os_release.PROBE) for node in nodes}
-    return await observe_twice(nodes, blueprint.probes, needed)
+    return await observe_twice(nodes, blueprint.probes, needed, paced=paced)
 
 
 def references_of(opened: Opened, former: Sequence[Cluster] = ()) -> References:

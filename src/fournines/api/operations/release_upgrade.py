@@ -15,7 +15,7 @@ from itertools import groupby, pairwise
 from fournines.api.context import Opened
 from fournines.api.operations.backup.taking import backup
 from fournines.api.operations.operation import Apply, Context, Local, Stage, Steps
-from fournines.api.operations.settled import pending_changes, require_settled
+from fournines.api.operations.settled import first_difference, pending_changes, require_settled
 from fournines.api.record import applied, releases
 from fournines.api.record.releases import Progress
 from fournines.blueprint.contribution import Invariant
@@ -169,9 +169,8 @@ async def _require_settled(before: Context) -> None:
     before.blueprint = replace(before.blueprint, steps=tuple(
         replace(step, do={}) if step.name == files_of("backup") else step for step in before.blueprint.steps))
     pending, old = await pending_changes(before), before.opened.cluster.release
-    if pending.actions and not pending.blocking:
-        raise Refused(f"besides the release, the nodes differ from the cluster file, beginning with "
-                      f"{pending.steps[0].name}",
+    if not pending.blocking and (step := first_difference(pending)):
+        raise Refused(f"besides the release, the nodes differ from the cluster file, beginning with {step}",
                       hint=f"nothing was changed. Run fournines apply with release: {old} first")
     await require_settled(before, pending)
 

@@ -6,13 +6,21 @@ from fournines.api.operations.operation import Context
 from fournines.api.planning import snapshot_for_plan
 from fournines.engine.plan import Plan
 from fournines.engine.planner import make_plan
+from fournines.engine.steps.decide import CHECKED_AGAIN
 from fournines.errors import Refused
 
 
 async def pending_changes(context: Context) -> Plan:
     """What an apply would do now."""
     blueprint = context.blueprint
-    return make_plan(blueprint, await snapshot_for_plan(blueprint, context.nodes), context.store.mask)
+    snapshot = await snapshot_for_plan(blueprint, context.nodes, paced=context.paced)
+    return make_plan(blueprint, snapshot, context.store.mask)
+
+
+def first_difference(pending: Plan) -> str | None:
+    """The first step that is known to be needed. A plan also has those whose probe did not answer."""
+    known = (action.step for action in pending.actions if not action.reason.endswith(CHECKED_AGAIN))
+    return next(known, None)
 
 
 async def require_settled(context: Context, pending: Plan) -> None:
@@ -23,7 +31,12 @@ async def require_settled(context: Context, pending: Plan) -> None:
         node, reason = missing[0]
         raise Refused(f"{node} is {reason}",
                       hint="every node must take part: bring it back, or remove it from the cluster")
-    if pending.actions:
-        raise Refused(f"the nodes differ from the cluster file, beginning with {pending.steps[0].name}",
+    if step := first_difference(pending):
+        raise Refused(f"the nodes differ from the cluster file, beginning with {step}",
                       hint=f"nothing was changed. Run fournines apply {context.opened.file} first")
+    if pending.actions:
+        reason = pending.actions[0].reason.removesuffix(CHECKED_AGAIN)
+        raise Refused(f"it is unknown whether the nodes match the cluster file: {reason}",
+                      hint="nothing was changed. If the nodes are busy, try again later. Otherwise, see "
+                           "fournines verify")
     await context.require_healthy()
