@@ -19,8 +19,8 @@ NAME, PASSWORD = "worker", "made-up-password"
 CONTROLLERS = ("ctl1", "ctl2", "ctl3")
 PATIENCE_S = 600.0
 # The jobs are the load. These clients of a drill would only take CPU time from them.
-SKIPPED_CLIENTS = tuple(word for path in ("server", "floating-ip", "volume", "transfer", "rpc", "images")
-                        for word in ("--skip", path))
+COSTLY_PATHS = ("server", "floating-ip", "volume", "transfer", "rpc", "images")
+SKIPPED_CLIENTS = tuple(word for path in COSTLY_PATHS for word in ("--skip", path))
 # At the default pace, the jobs leave a long operation a fifth of a lab host with two cores.
 SLOW_PACE = ("--job-pause", "90s")
 
