@@ -63,8 +63,8 @@ def test_the_instance_and_the_clients_live_through_the_upgrade(plane: ControlPla
         assert after.split() == [boot, MARK]
         assert session.communicate(timeout=120)[0].strip() == "still connected"
     finally:
-        session.kill()
-        session.wait()
+        with session:   # closes its pipes and waits
+            session.kill()
     assert_upgraded(plane)
     plane.assert_no_plan()
 
