@@ -22,6 +22,7 @@ def test_the_loss_of_the_vip_holder_breaks_no_check(plane: ControlPlane) -> None
     assert [verdict for verdict in not_true if verdict["truth"] == "false"] == []
 
 
+@pytest.mark.on_lab("cloud-2026.2", area="tempest-2026.2")
 def test_tempest_passes(plane: ControlPlane) -> None:
     done = plane.run("lab", "tempest", plane.file, timeout_s=5400)
     print(done.out)
