@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 import time
+from collections.abc import Iterator
 
 import pytest
 
@@ -19,6 +20,9 @@ pytestmark = pytest.mark.on_lab("production")
 
 MACHINES = ("vm1", "vm2")
 BOOT_S = 1800.0   # emulated
+# The console log of the last boot stays until libvirt starts the instance.
+READY_IN_THIS_BOOT = ("test -e /run/libvirt/qemu/instance-*.pid && "
+                      "grep 'guest: ready' /var/lib/nova/instances/*/console.log || true")
 ON_VLAN = "10.100.0.10"
 # A host on VLAN 100. Its packets leave the machine with that tag, through eno3.
 FROM_VLAN = f"""set -e
@@ -32,21 +36,43 @@ ip netns exec neighbour socat -u -T60 TCP:{ON_VLAN}:22,retry=10,readbytes=8 -
 
 
 @pytest.fixture(scope="module")
-def address(plane: ControlPlane) -> str:
+def floating_ip(plane: ControlPlane) -> str:
     return create_instance(plane)
+
+
+@pytest.fixture
+def address(plane: ControlPlane, floating_ip: str) -> Iterator[str]:
+    """The instance runs only during a test. Even idle, it takes a third of its emulated machine's CPU, and
+    probes there then time out."""
+    bring_to(plane, "ACTIVE", "unpause")
+    yield floating_ip
+    pause(plane)
+
+
+def bring_to(plane: ControlPlane, status: str, action: str) -> None:
+    def has_status() -> bool:
+        return openstack(plane, "server", "show", "test", "-fvalue", "-cstatus").strip() == status
+
+    if not has_status():
+        openstack(plane, "server", action, "test")
+        eventually(has_status, f"the instance is {status}", BOOT_S)
+
+
+def pause(plane: ControlPlane) -> None:
+    bring_to(plane, "PAUSED", "pause")
 
 
 def other_than(node: str) -> str:
     return next(name for name in MACHINES if name != node)
 
 
-def wait_for_the_instance_to_start(plane: ControlPlane, node: str) -> None:
+def wait_for_the_guest_to_boot(plane: ControlPlane, node: str) -> None:
     """Poll seldom and cheaply. The probes of verify would slow the boot of the emulated machine."""
-    def started() -> bool:
+    def booted() -> bool:
         time.sleep(20)
-        return bool(on(plane.lab, node, "sh", "-c", "ls /run/libvirt/qemu/instance-*.pid || true"))
+        return bool(on(plane.lab, node, "sh", "-c", READY_IN_THIS_BOOT))
 
-    eventually(started, f"{node} starts its instance", BOOT_S)
+    eventually(booted, f"the guest on {node} has booted", BOOT_S)
 
 
 def assert_reached_on_the_vlan(plane: ControlPlane, address: str) -> None:
@@ -107,15 +133,16 @@ def test_nothing_is_lost_when_a_link_of_the_bond_is_cut(plane: ControlPlane, add
         eventually(lambda: on(plane.lab, node, "cat", "/sys/class/net/bond0/bonding/active_slave") != active,
                    "the bond fails over")
         assert [writer.stdout.readline() for _ in range(30)] == [f"{n}\n" for n in range(2, 32)]
-        plane.wait_healthy()
         in_guest(plane, address, "touch stop")
         last = 31 + len(writer.stdout.readlines())
         assert writer.wait(TIMEOUT_S) == 0
+        assert in_guest(plane, address, "cat lines").split() == [str(n) for n in range(1, last + 1)]
+        pause(plane)
+        plane.wait_healthy()
     finally:
         writer.kill()
         writer.communicate()
         plane.lab.machine(node).heal(active)
-    assert in_guest(plane, address, "cat lines").split() == [str(n) for n in range(1, last + 1)]
     assert osd_starts(plane) == before
 
 
@@ -130,12 +157,13 @@ def test_a_machine_returns_from_a_power_loss_with_swapped_disks(plane: ControlPl
     assert plane.run("lab", "disk", node, "/dev/sdb", "swap", "--with", "/dev/sda").code == 0
     reset_through_bmc(plane.lab, node, "On")
     machine.wait_up(BOOT_S)
-    wait_for_the_instance_to_start(plane, node)
-    plane.wait_healthy(BOOT_S)
+    wait_for_the_guest_to_boot(plane, node)
 
     assert on(plane.lab, node, "findmnt", "-no", "SOURCE", "/") != system
     assert in_guest(plane, address, "cat boot") == boot != in_guest(plane, address, BOOT_ID)
     assert_reached_on_the_vlan(plane, address)
+    pause(plane)
+    plane.wait_healthy(BOOT_S)
     plane.assert_no_plan()
 
 
