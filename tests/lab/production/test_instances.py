@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 import time
 from collections.abc import Iterator
+from contextlib import contextmanager
 
 import pytest
 
@@ -16,7 +17,8 @@ from lab.conftest import TIMEOUT_S, eventually, on, reset_through_bmc
 from lab.controlplane import ControlPlane
 from lab.exposure import undocumented
 
-pytestmark = pytest.mark.on_lab("production")
+# The instance, its VLAN and the swapped disks stay. Verify takes minutes here, so it follows only the faults.
+pytestmark = [pytest.mark.on_lab("production"), pytest.mark.destroys_lab]
 
 MACHINES = ("vm1", "vm2")
 BOOT_S = 1800.0   # emulated
@@ -36,30 +38,25 @@ ip netns exec neighbour socat -u -T60 TCP:{ON_VLAN}:22,retry=10,readbytes=8 -
 
 
 @pytest.fixture(scope="module")
-def floating_ip(plane: ControlPlane) -> str:
+def address(plane: ControlPlane) -> str:
     return create_instance(plane)
 
 
-@pytest.fixture
-def address(plane: ControlPlane, floating_ip: str) -> Iterator[str]:
-    """The instance runs only during a test. Even idle, it takes a third of its emulated machine's CPU, and
-    probes there then time out."""
-    bring_to(plane, "ACTIVE", "unpause")
-    yield floating_ip
-    pause(plane)
+def wait_for_status(plane: ControlPlane, status: str) -> None:
+    eventually(lambda: openstack(plane, "server", "show", "test", "-fvalue", "-cstatus").strip() == status,
+               f"the instance is {status}", BOOT_S)
 
 
-def bring_to(plane: ControlPlane, status: str, action: str) -> None:
-    def has_status() -> bool:
-        return openstack(plane, "server", "show", "test", "-fvalue", "-cstatus").strip() == status
-
-    if not has_status():
-        openstack(plane, "server", action, "test")
-        eventually(has_status, f"the instance is {status}", BOOT_S)
-
-
-def pause(plane: ControlPlane) -> None:
-    bring_to(plane, "PAUSED", "pause")
+@contextmanager
+def instance_paused(plane: ControlPlane) -> Iterator[None]:
+    """Even idle, the instance takes a third of its emulated machine's CPU, and probes there time out."""
+    openstack(plane, "server", "pause", "test")
+    wait_for_status(plane, "PAUSED")
+    try:
+        yield
+    finally:
+        openstack(plane, "server", "unpause", "test")
+        wait_for_status(plane, "ACTIVE")
 
 
 def other_than(node: str) -> str:
@@ -137,7 +134,6 @@ def test_nothing_is_lost_when_a_link_of_the_bond_is_cut(plane: ControlPlane, add
         last = 31 + len(writer.stdout.readlines())
         assert writer.wait(TIMEOUT_S) == 0
         assert in_guest(plane, address, "cat lines").split() == [str(n) for n in range(1, last + 1)]
-        pause(plane)
         plane.wait_healthy()
     finally:
         writer.kill()
@@ -162,9 +158,9 @@ def test_a_machine_returns_from_a_power_loss_with_swapped_disks(plane: ControlPl
     assert on(plane.lab, node, "findmnt", "-no", "SOURCE", "/") != system
     assert in_guest(plane, address, "cat boot") == boot != in_guest(plane, address, BOOT_ID)
     assert_reached_on_the_vlan(plane, address)
-    pause(plane)
-    plane.wait_healthy(BOOT_S)
-    plane.assert_no_plan()
+    with instance_paused(plane):
+        plane.wait_healthy(BOOT_S)
+        plane.assert_no_plan()
 
 
 def test_apparmor_has_confined_the_instance_and_denied_nothing(plane: ControlPlane, address: str) -> None:
