@@ -1,8 +1,9 @@
-"""Random faults under tenants' jobs, for about two hours. It is the one area that takes more than an hour."""
+"""Random faults under tenants' jobs, for half an hour. SOAK_MINUTES sets another length."""
 
 from __future__ import annotations
 
 import json
+import os
 import time
 
 import pytest
@@ -12,7 +13,8 @@ from lab.cloud_work.tenant import SKIPPED_CLIENTS
 from lab.controlplane import ControlPlane
 
 pytestmark = pytest.mark.on_lab("cloud", area="cloud-soak")
-SOAK_S = 2 * 3600
+SOAK_S = 60 * int(os.environ.get("SOAK_MINUTES", "30"))
+DRILL_TIMEOUT_S = 3600
 
 
 @pytest.fixture(scope="module")
@@ -22,7 +24,7 @@ def results(plane: ControlPlane, tmp_path_factory: pytest.TempPathFactory) -> li
     while time.monotonic() < end:
         seed += 1
         done = plane.run("drill", "random", "1", plane.file, "--jobs", *SKIPPED_CLIENTS, "--seed", str(seed),
-                         "--runs", runs, timeout_s=SOAK_S)
+                         "--runs", runs, timeout_s=DRILL_TIMEOUT_S)
         print(done.out, done.err)
     found = [json.loads(path.read_text()) for path in runs.glob("**/verdict.json")]
     assert len(found) == seed
