@@ -18,9 +18,12 @@ def noted(path: Path, number: object, at_s: int) -> Path:
 
 def test_only_a_missing_brick_of_the_running_glusterd_counts_as_dead(tmp_path: Path) -> None:
     daemon, brick = noted(tmp_path / "glusterd.pid", 1, 100), tmp_path / "brick.pid"
-    (tmp_path / BRICK).symlink_to(shutil.which("sleep") or "")
-    with subprocess.Popen([tmp_path / BRICK, "60"]) as process:
+    (tmp_path / BRICK).symlink_to(shutil.which("sh") or "")
+    with subprocess.Popen([tmp_path / BRICK, "-c", "echo started; read line"],
+                          stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
         try:
+            # Popen can return before the kernel has given the process its new name.
+            assert process.stdout.readline() == b"started\n"
             assert not has_died(daemon, noted(brick, process.pid, 110))
         finally:
             process.kill()
