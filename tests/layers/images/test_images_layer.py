@@ -4,17 +4,23 @@ from __future__ import annotations
 
 import json
 import struct
+from dataclasses import replace
+from pathlib import Path
 
 import pytest
 
 from fournines.artifacts import systemd
 from fournines.blueprint.requests import Run
 from fournines.blueprint.snapshot import Snapshot, Unreadable
+from fournines.cluster import file as cluster_file
+from fournines.cluster.timers import derive
+from fournines.layers import SPECS
 from fournines.layers.images import LAYER, artifacts, glusterd_rpc, health, procedures
 from fournines.layers.images.node.images_volume import connected, in_reach, is_mounted, pending, stored
 from fournines.layers.images.spec import ImagesSpec
 from fournines.layers.layer import Site
 
+EXAMPLES = Path(__file__).parents[3] / "examples"
 NODES = ("ctl1", "ctl2", "ctl3")
 GOOD = health.Volume(created=True, started=True, peers=2, mounted=True, copies=3, pending=0)
 
@@ -32,6 +38,16 @@ def test_gluster_stays_on_the_replication_network(site: Site) -> None:
 def test_the_ping_timeout_comes_from_the_timers(site: Site) -> None:
     seconds = site.timers.seconds("images.ping_timeout")
     assert artifacts.volume_options(site)["network.ping-timeout"] == f"{seconds:g}"
+
+
+@pytest.mark.parametrize(("example", "is_sooner"), [("three-node-active-passive", True), ("cloud", False)])
+def test_with_active_passive_apis_keepalive_is_sooner_than_the_ping_timeout(
+        site: Site, example: str, is_sooner: bool) -> None:
+    cluster = cluster_file.load(EXAMPLES / f"{example}.yaml", SPECS)
+    options = artifacts.volume_options(replace(site, cluster=cluster, timers=derive(cluster)))
+    first_s, interval_s, count = (int(options[f"client.keepalive-{name}"])
+                                  for name in ("time", "interval", "count"))
+    assert (first_s + count * interval_s < int(options["network.ping-timeout"])) is is_sooner
 
 
 def test_a_brick_that_missed_writes_is_found_within_the_target(site: Site) -> None:

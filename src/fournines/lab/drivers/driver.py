@@ -46,8 +46,8 @@ class Machine(Protocol):
 
     @property
     def firmware_s(self) -> float:
-        """The firmware delay after fencing. It outlasts a failover, as a real server's one to three minutes
-        do."""
+        """The firmware delay after fencing. It outlasts most failovers. A real server takes one to three
+        minutes."""
         ...
 
     def power_on(self) -> None:

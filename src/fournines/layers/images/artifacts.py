@@ -16,6 +16,7 @@ from fournines.cluster.topology import Cluster, Node
 from fournines.distros import Patch
 from fournines.layers.images.spec import ImagesSpec
 from fournines.layers.layer import Site
+from fournines.layers.oslo import ACTIVE_PASSIVE
 from fournines.layers.shipped_library import script
 
 VOLUME, MOUNT, OWNER = "images", "/var/lib/glance/images", "glance"
@@ -82,11 +83,14 @@ def glusterd(node: Node) -> str:
 def volume_options(site: Site) -> dict[str, str]:
     """``gluster volume set``: name to value, as glusterd stores them."""
     ping_s = site.timers.seconds("images.ping_timeout")
+    # After a takeover, Glance cannot start while its mount still waits for the fenced node.
+    takes_over = site.cluster.pattern("api") == ACTIVE_PASSIVE
+    keepalive_s = ceil(ping_s / (4 if takes_over else 2))
     return {
         # Reads and writes block for this long when a brick goes silent.
         "network.ping-timeout": f"{ping_s:g}",
         # Gluster pings only while a request waits. The kernel's probes find a dead node before the first one.
-        **dict.fromkeys(("client.keepalive-time", "client.keepalive-interval"), str(ceil(ping_s / 2))),
+        **dict.fromkeys(("client.keepalive-time", "client.keepalive-interval"), str(keepalive_s)),
         "client.keepalive-count": "2",
         # An idle self-heal daemon misses a brief outage, and by default crawls only every ten minutes.
         "cluster.heal-timeout": f"{site.timers.seconds('images.heal_interval'):g}",
