@@ -62,6 +62,18 @@ def test_pacemaker_finds_nothing_wrong(plane: ControlPlane) -> None:
     assert on(plane.lab, "node1", "sh", "-c", "crm_verify --live-check --verbose 2>&1") == ""
 
 
+@pytest.mark.only_on("2026.1")
+def test_a_plan_names_only_the_resources_that_change(plane: ControlPlane) -> None:
+    on(plane.lab, "node1", "crm_resource", "--resource", "p_keystone", "--meta",
+       "--set-parameter", "priority", "--parameter-value", "1")
+    plan = plane.run("plan")
+    assert plane.run("apply").code == 0
+    assert "differs" in plan.out
+    assert "left over" not in plan.out
+    plane.wait_healthy()
+    plane.assert_no_plan()
+
+
 @pytest.mark.parametrize("agent", [case(group, agent) for agent, group in AGENTS.items()])
 def test_an_agent_runs_the_real_service(plane: ControlPlane, agent: str) -> None:
     node = where(plane, AGENTS[agent])

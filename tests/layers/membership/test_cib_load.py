@@ -158,3 +158,19 @@ def test_pacemakers_refusal_is_reported(tool: str) -> None:
     for resources in wrong.iter("resources"):
         resources.append(cib_load.read('<primitive id="p" class="ocf" provider="heartbeat"/>'))
     assert "Pacemaker refuses it" in cib_load.objection(wrong)
+
+
+@pytest.mark.parametrize(("configured", "early"), [
+    ((), ["p_db is new"]),
+    (("p_db",), []),
+    (("p_db", "p_api"), ["p_new_api is new"])])
+def test_compare_reports_what_the_early_load_changes(monkeypatch, configured, early) -> None:
+    """Once a service is configured, the early load applies the whole configuration and removes no service."""
+    def configuration(*names):
+        resources = Resources(tuple(Primitive(name, f"systemd:{name}") for name in names))
+        return cib_load.read(cib.emit(Configuration((), resources)))
+
+    monkeypatch.setattr(cib_load, "query", lambda: configuration(*configured))
+    monkeypatch.setattr(cib_load, "preview", lambda _want: [])
+    desired = {"early": configuration("p_db"), "whole": configuration("p_db", "p_api", "p_new_api")}
+    assert cib_load.compare(desired)["early"] == early

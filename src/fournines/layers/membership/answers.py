@@ -102,7 +102,7 @@ class Difference:
     """How the running configuration differs from the desired one."""
 
     early: tuple[str, ...]
-    """Differences from the configuration without the services."""
+    """Differences from the configuration without the services, or ``whole`` if one is configured."""
     whole: tuple[str, ...]
     """Differences from the complete configuration."""
     preview: tuple[str, ...]

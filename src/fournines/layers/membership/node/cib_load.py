@@ -45,9 +45,9 @@ def main() -> int:
 
 
 def compare(desired: dict[str, Element]) -> dict[str, object]:
-    """The differences from each desired configuration, and a preview for the complete one."""
+    """What each load would change, and a preview for the complete configuration."""
     now = query()
-    found = {name: differences(now, want) for name, want in desired.items()}
+    found = {which: differences(now, target(now, desired, which)) for which in desired}
     actions = preview(merged(now, desired["whole"])) if found["whole"] else []
     return {"early": found["early"], "whole": found["whole"], "preview": actions, "digest": digest(now)}
 
@@ -58,13 +58,17 @@ def digest(cib: Element) -> str:
     return hashlib.sha256(ElementTree.canonicalize(text, strip_text=True).encode()).hexdigest()[:12]
 
 
-def load(desired: dict[str, Element], which: str) -> int:
-    """Load the desired configuration if it differs. If any service of ``whole`` is already configured,
-    ``early`` loads ``whole``, so that running services are not removed."""
+def target(now: Element, desired: dict[str, Element], which: str) -> Element:
+    """The configuration to load. If any service of ``whole`` is already configured, ``early`` loads
+    ``whole``, so that running services are not removed."""
     late = set(resources_of(desired["whole"])) - set(resources_of(desired["early"]))
+    return desired["whole" if late & set(resources_of(now)) else which]
 
+
+def load(desired: dict[str, Element], which: str) -> int:
+    """Load the desired configuration if it differs."""
     def changed(now: Element) -> Element | None:
-        want = desired["whole" if which == "whole" or late & set(resources_of(now)) else "early"]
+        want = target(now, desired, which)
         return merged(now, want) if differences(now, want) else None
 
     return bring(changed)
