@@ -14,6 +14,7 @@ from lab.test_backup import succeed
 from lab.test_replacing_pacemaker import started
 
 pytestmark = pytest.mark.on_lab("pacemaker")
+STOP_BY_KILL = r"[Service]\nExecStop=\nKillSignal=SIGKILL\n"
 TWO_MORE = """\
   - {name: node4, management: 192.168.42.84, replication: 10.0.42.104, rack: r4, power: pdu-d}
   - {name: node5, management: 192.168.42.85, replication: 10.0.42.105, rack: r5, power: pdu-e}
@@ -46,6 +47,10 @@ def test_two_members_are_added_and_removed(plane: ControlPlane) -> None:
     succeed(plane, "apply")
     assert "node4 member" in on(plane.lab, "node1", "crm_node", "--list")
 
+    # Without node5's leave message, the others count it as a member until the token timeout.
+    drop_in = "/run/systemd/system/corosync.service.d"
+    on(plane.lab, "node5", "sh", "-c", f"mkdir -p {drop_in} && printf '{STOP_BY_KILL}' >{drop_in}/kill.conf")
+    on(plane.lab, "node5", "systemctl", "daemon-reload")
     plane.change(TWO_MORE, "")
     succeed(plane, "node", "remove", "node4", "node5", "--yes")
 

@@ -106,6 +106,25 @@ def test_the_former_node_must_be_fenced(
     assert [each.name for each in work.requires if not each.holds.evaluate(seen, "").truth] == refused
 
 
+@pytest.mark.parametrize(("connected", "left"), [
+    ({"81", "82", "83"}, True), ({"81", "82", "83", "84"}, False), (None, None)])
+def test_a_removal_waits_until_the_member_has_left(guide_site, connected, left) -> None:
+    first = guide_site.cluster.controllers[0]
+    network = guide_site.cluster.networks["management"].cidr
+    nodes = tuple(replace(first, name=f"node{number}", addresses={"management": network[80 + number]})
+                  for number in (1, 2, 3, 4))
+    site = replace(guide_site, cluster=replace(guide_site.cluster, nodes=nodes[:3]))
+    removal = Departure(replace(site.cluster, nodes=nodes), ("node4",), site.controllers, False, ("node4",))
+    without = nodelist.Nodelist(frozenset(), frozenset({"81", "82", "83"}), "", "")
+    seen = {name: {nodelist.RUNNING: without} for name in ("node1", "node2")}
+    if connected:
+        seen["node3"] = {nodelist.RUNNING: replace(without, connected=frozenset(connected))}
+
+    (wait,) = departure.forget(site, removal).steps
+
+    assert wait.until.holds.evaluate(Snapshot(seen, {}), "node1").truth is left
+
+
 @pytest.mark.parametrize("disk", ["UpToDate", "Consistent", "Outdated", "Inconsistent", "Diskless"])
 def test_only_an_up_to_date_replica_is_the_source(guide_site: Site, disk: str) -> None:
     seen = Snapshot({"node1": {DEVICES: {"mysql": replace(REPLICA, disk=disk), "rabbitmq": REPLICA}}}, {})

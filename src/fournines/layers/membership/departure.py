@@ -4,17 +4,18 @@ from __future__ import annotations
 
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.node_names import name_list
-from fournines.blueprint.operation import Work
-from fournines.blueprint.predicate import All, Fact, OnAny, OnEvery, Test
+from fournines.blueprint.operation import Work, wait_for
+from fournines.blueprint.predicate import All, Fact, Not, OnAny, OnEvery, Test
 from fournines.blueprint.requests import Run
 from fournines.blueprint.steps import On, Step
 from fournines.errors import Refused
-from fournines.layers.departure import Departure
+from fournines.layers.departure import Departure, Split
 from fournines.layers.layer import Site
-from fournines.layers.membership import arbitrator, health
+from fournines.layers.membership import arbitrator, artifacts, health, nodelist
 from fournines.layers.membership.answers import PACEMAKER
 
 _PAIR = 2
+_LEFT_S = 120.0
 
 
 def forget(site: Site, departure: Departure) -> Work:
@@ -36,12 +37,22 @@ def forget(site: Site, departure: Departure) -> Work:
                             f"and run on {staying[0]}: stonith_admin --confirm {name}")
                   for name in members.names if name not in departure.running)]
     if not departure.returns:
-        return Work(requires=(*requires, members.majority("Corosync", works)))
+        return Work((_wait_until_left(departure, members),),
+                    requires=(*requires, members.majority("Corosync", works)))
     clear = tuple(Run(("crm_attribute", "--type=nodes", f"--node={name}", f"--name={attribute}", "--delete"))
                   for name in members.names for attribute in ("standby", "maintenance"))
     return Work((Step(f"membership: end any standby or maintenance of {names}", On.FIRST,
                       dict.fromkeys(staying, clear), "the new node would inherit it, and run nothing"),),
                 requires=tuple(requires))
+
+
+def _wait_until_left(departure: Departure, members: Split) -> Step:
+    """If a stopped member's leave message is lost, the others count it until the token timeout."""
+    ids = [str(artifacts.node_id(departure.before, node)) for node in members.leaving]
+    left = All(tuple(Not(Fact(nodelist.RUNNING, "connected", Test.HAS, each)) for each in ids))
+    return wait_for(f"membership: wait until Corosync's membership excludes {name_list(members.names)}",
+                    members.staying[0], OnEvery(members.staying, left), _LEFT_S,
+                    why="only nodes that have left can be removed by a reload")
 
 
 def _no_quorum(site: Site) -> str:
