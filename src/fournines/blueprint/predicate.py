@@ -6,12 +6,11 @@ A result is True, False or None (unknown: no answer, or an unreachable node), an
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from enum import StrEnum
 from typing import Protocol
 
-from fournines._aliases import PROTOCOL_METHODS
 from fournines.blueprint.node_names import grouped, name_list
 from fournines.blueprint.snapshot import Absent, Gone, Skipped, Snapshot
 
@@ -35,10 +34,7 @@ class Predicate(Protocol):
 
 
 def evaluate(predicate: Predicate, snapshot: Snapshot, node: str) -> Evaluation:
-    """Call this, not the method: a caller's own predicate may have the method under its released name."""
-    method: Callable[[Snapshot, str], Evaluation] = (
-        getattr(predicate, "evaluate", None) or getattr(predicate, PROTOCOL_METHODS["evaluate"]))
-    return method(snapshot, node)
+    return predicate.evaluate(snapshot, node)
 
 
 class Test(StrEnum):
