@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from fournines.artifacts import cib
+from fournines.artifacts.cib_reading import seconds_of
 from fournines.artifacts.pacemaker import (
     Clone,
     Colocation,
@@ -152,4 +153,4 @@ def test_an_entity_is_not_resolved() -> None:
 @pytest.mark.parametrize(("text", "seconds"), [
     ("30", 30), ("30s", 30), ("2min", 120), ("500ms", 0.5), ("1h", 3600), ("soon", None), ("-1", None)])
 def test_durations(text: str, seconds: float | None) -> None:
-    assert cib.seconds_of(text) == seconds
+    assert seconds_of(text) == seconds

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import shutil
+import sys
 import time
 from contextlib import nullcontext
 from pathlib import Path
@@ -13,7 +14,8 @@ import pytest
 from fournines.api.connection import Via
 from fournines.api.context import Opened, open_cluster
 from fournines.api.operations.fernet_state import note_keys
-from fournines.api.rotation import rotate_fernet
+from fournines.api.operations.rotation import rotate_fernet_keys
+from fournines.api.operations.running import operate
 from fournines.errors import Refused
 from fournines.lab.paths import Paths
 from fournines.nodes.fake import FakeNode
@@ -30,6 +32,11 @@ def opened(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Opened:
     monkeypatch.setattr("fournines.api.operations.running.connected", lambda opened, *_: nullcontext(
         {node.name: FakeNode(node.name) for node in opened.cluster.nodes}))
     return open_cluster(Path(shutil.copy(EXAMPLE, tmp_path)))
+
+
+def rotate_fernet(opened: Opened) -> None:
+    ended = operate(opened, rotate_fernet_keys(), on_notice=lambda text: print(text, file=sys.stderr))
+    assert ended.outcome == "done"
 
 
 def applied(opened: Opened, via: Via) -> None:

@@ -6,15 +6,11 @@ import asyncio
 import math
 import time
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import suppress
 from dataclasses import asdict, dataclass, field, replace
 from functools import partial
-from pathlib import Path
 
-from fournines.api.connection import Via
 from fournines.api.context import Notify, Opened, ignore
 from fournines.api.operations.operation import Context, Local, Operation, Stage
-from fournines.api.operations.running import operate, preview
 from fournines.blueprint.predicate import Evaluation
 from fournines.blueprint.requests import Failed, Reply, Request
 from fournines.cluster.fencing_speed import power_action_s
@@ -83,28 +79,6 @@ def power_cycles(opened: Opened, node: str) -> PowerCycles:
         raise Refused(f"the cluster {opened.cluster.name} has no fencing",
                       hint="only clusters with the layer membership have fencing devices")
     return power_cycle.plan(opened.site(opened.store()), node)
-
-
-def plan_fence_test(opened: Opened, node: str, *, via: Via = Via.AUTO,
-                    ssh_config: Path | None = None) -> PowerCycles:
-    """Plan the test. Changes nothing. Raises ``Refused`` unless the cluster is healthy and can spare the
-    node."""
-    planned = power_cycles(opened, node)
-    preview(opened, fence_test(planned, boot_within_s=0.0), via=via, ssh_config=ssh_config)
-    return planned
-
-
-def run_fence_test(opened: Opened, planned: PowerCycles, *, boot_within_s: float, via: Via = Via.AUTO,
-                   ssh_config: Path | None = None,
-                   on_progress: Callable[[str], None] = lambda _: None) -> tuple[LevelResult, ...]:
-    """Carry the plan out under the cluster's lock. It ends at the first level that fails."""
-    results: list[LevelResult] = []
-    test = fence_test(planned, boot_within_s=boot_within_s, on_progress=on_progress, on_result=results.append)
-    with suppress(LevelFailed):
-        if operate(opened, test, via=via, ssh_config=ssh_config).outcome != "done":
-            raise Interrupted("interrupted",
-                              hint=f"check that {planned.node} is on and runs Pacemaker: fournines status")
-    return tuple(results)
 
 
 async def _refuse_unless_spare(blueprint: Blueprint, nodes: Mapping[str, Node], node: str) -> None:

@@ -14,7 +14,6 @@ from lxml import etree
 
 from fournines.artifacts.cib_reading import FORMAT
 from fournines.artifacts.cib_reading import parse as parse
-from fournines.artifacts.cib_reading import seconds_of as seconds_of
 from fournines.artifacts.document import text_of
 from fournines.artifacts.pacemaker import (
     Configuration,

@@ -206,12 +206,6 @@ def kind_of(path: str) -> str:
     return "" if kind == "oslo" and _NOT_OSLO.fullmatch(path) else kind
 
 
-def reader_of(path: str) -> Reader | None:
-    """The reader for the file at this path of a node; None if it is not audited."""
-    kind = kind_of(path)
-    return _FORMATS[kind][1] if kind else None
-
-
 def by_name(path: str) -> bool:
     """Whether only the file's name is audited, so that it need not be readable."""
     return kind_of(path) == "enabled-unit"

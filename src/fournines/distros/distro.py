@@ -25,7 +25,6 @@ class Distro:
     title: str = ""
     os_release: tuple[str, str] = ("", "")
     release: str = ""
-    release_aliases: Names = ()
     oslo_messaging: tuple[int, int] = (0, 0)
     rabbitmq: tuple[int, int] = (0, 0)
     mariadb: tuple[int, int] = (0, 0)
@@ -41,11 +40,6 @@ class Distro:
     fence_base: str = ""
     fence_agents: Mapping[str, Names] = field(default_factory=dict)
     spice: Names = ()
-
-    @property
-    def release_name(self) -> str:
-        """The release's code name: ``Epoxy``."""
-        return next(name for name in (self.release, *self.release_aliases) if name.isalpha()).capitalize()
 
     @property
     def packages(self) -> Names:
@@ -74,7 +68,7 @@ class Platform:
                  "compute": tuple(sorted((*has.hypervisor, *parts.get("compute", ()))))}
         return Distro(
             system.name, system.codename, system.base, self._supported(always), system.unwanted, system.title,
-            system.os_release, release.name, release.aliases, release.oslo_messaging, system.rabbitmq,
+            system.os_release, release.name, release.oslo_messaging, system.rabbitmq,
             system.mariadb, system.haproxy, system.layout, system.patches | release.patches,
             release.unsupported_layers, release.successors, self._supported(cloud),
             {"backup": has.backup, **system.lab_if_named}, system.fence_base, system.fence_agents, has.spice)

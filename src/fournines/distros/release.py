@@ -81,11 +81,6 @@ class Release:
         """The names of its services, without their variants."""
         return tuple(dict.fromkeys(key.partition(".")[0] for key in self.services))
 
-    @property
-    def unit_settings(self) -> Mapping[str, str]:
-        """For a unit that belongs to no service. It finds the programs that were installed last."""
-        return self.unit_settings_of("")
-
     def unit_settings_of(self, service: str) -> Mapping[str, str]:
         """For the section Service of its units, so that a daemon finds the helpers of its own version."""
         search_path = f"{self._programs_of(service)}:/usr/sbin:/usr/bin"

@@ -4,13 +4,12 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping, Sequence
-from dataclasses import replace
 from pathlib import Path
 
 from fournines.cluster.topology import COMPUTE, CONTROLLER
 from fournines.errors import FourninesError
 from fournines.findings import Place
-from fournines.inventory.deployment import SERVICES, Deployment, Host, Option
+from fournines.inventory.deployment import Deployment, Host, Option
 from fournines.inventory.notes import PROJECTS, Topic
 from fournines.inventory.reading import files_below, read_text
 from fournines.inventory.variables import Variables
@@ -23,17 +22,9 @@ _ALSO_WHOLE = {"glance": ("glance-api.conf",), "neutron": ("ml2_conf.ini", "neut
 _BY_HAND = "copy the options that you need to config"
 
 
-def read_overrides(deployment: Deployment, directory: Path,
-                   scopes: Mapping[str, Variables] | Variables) -> None:
+def read_overrides(deployment: Deployment, directory: Path, scopes: Mapping[str, Variables]) -> None:
     """Take options, policies and Ceph's files, and note every other file. ``scopes`` has each host's
-    variables. With one scope for all, the hosts and services need not be known yet."""
-    if isinstance(scopes, Variables):
-        view = deployment if deployment.hosts and deployment.services else replace(   # it shares the lists
-            deployment, hosts=deployment.hosts or [Host("", [CONTROLLER])],
-            services=deployment.services or list(SERVICES), effective={})
-        read_overrides(view, directory, dict.fromkeys((host.name for host in view.hosts), scopes))
-        deployment.ceph_config = view.ceph_config
-        return
+    variables."""
     inputs, hosts = deployment.inputs, {host.name: host for host in deployment.hosts}
     inputs.directories.append(directory)
     configurable = [name for name in deployment.services if name != "horizon"]

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from ipaddress import IPv4Address
 from pathlib import Path
 
-from fournines.cluster.topology import Cluster, Node
+from fournines.cluster.topology import Node
 from fournines.durable import write_durably
 from fournines.lab.network.dial import dial
 
@@ -55,11 +55,9 @@ def write_login_key(path: Path, comment: str) -> bytes:
     return public
 
 
-def ssh_config(addresses: Mapping[str, str] | Cluster, namespace: Path, key: Path, known_hosts: Path) -> str:
+def ssh_config(addresses: Mapping[str, str], namespace: Path, key: Path, known_hosts: Path) -> str:
     """An OpenSSH configuration with which ``ssh -F FILE NODE`` logs in from the lab host. ``addresses`` has
     each node's management address."""
-    if isinstance(addresses, Cluster):
-        addresses = {node.name: str(node.management) for node in addresses.nodes}
     through = " ".join((f"nsenter --net={namespace}", *dial("%h", "%p")))
     hosts = "".join(f"Host {name}\n    HostName {address}\n" for name, address in addresses.items())
     return (f"{hosts}Host *\n    User root\n    IdentityFile {key}\n    IdentitiesOnly yes\n"

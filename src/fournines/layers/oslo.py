@@ -12,7 +12,6 @@ from fournines.artifacts.document import Scalar, notice
 from fournines.blueprint.contribution import BrokerAccount
 from fournines.cluster.topology import Cluster, Node
 from fournines.layers import backends, tls
-from fournines.layers.backends import BROKER_PORT as BROKER_PORT
 from fournines.layers.layer import Site
 
 Section: TypeAlias = Mapping[str, Scalar]

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 
 from fournines.blueprint.contribution import Contribution
-from fournines.blueprint.files import NodeDirectory, NodeFile, digest
+from fournines.blueprint.files import NodeFile, digest
 from fournines.blueprint.predicate import Evaluation, Fact, Predicate, evaluate
 from fournines.blueprint.requests import FileFacts, JsonValue, Request, WriteFile
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
@@ -149,11 +149,6 @@ class Identity:
     def paths(self) -> tuple[str, ...]:
         """The paths of ``files``."""
         return tuple(dict.fromkeys((self.ca, self.certificate, self.key)))
-
-    @property
-    def directory_entry(self) -> NodeDirectory:
-        """The directory, for a layer's contribution."""
-        return NodeDirectory(self.directory)
 
     def files(self, site: Site, node: Node) -> tuple[NodeFile, ...]:
         """The files on one node."""

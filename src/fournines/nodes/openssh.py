@@ -163,11 +163,6 @@ def _matches(name: str, patterns: list[str]) -> bool:
             and not any(fnmatchcase(name, pattern) for pattern in excluded))
 
 
-def knows_host(configs: Iterable[Path], name: str) -> bool:
-    """Whether a ``Host`` line names this host."""
-    return name in HostLines(configs)
-
-
 def _host_lines(configs: Iterable[Path], depth: int = 0) -> Iterator[list[str]]:
     for config in configs:
         for line in config.read_text(errors="replace").splitlines():

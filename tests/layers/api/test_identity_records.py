@@ -19,8 +19,8 @@ from fournines.layers.api.node.identity_records import (
     apply_patiently,
     assigned,
     heads,
-    serve,
 )
+from fournines.layers.node.openstack_rest import cached_login
 
 
 class Keystone(ThreadingHTTPServer):
@@ -34,7 +34,6 @@ class Keystone(ThreadingHTTPServer):
             "users": [{"id": "admin", "name": "admin", "password": "root", "enabled": True}],
             "roles": [], "projects": [], "services": [], "endpoints": []}
         self.changes: list[str] = []
-        self.asked: list[str] = []
         self.logins: list[str] = []
         self.granted: set[tuple[str, str]] = set()     # user and role, by their ids
         self.token = "t1"
@@ -62,12 +61,8 @@ class Handler(BaseHTTPRequestHandler):
         return dict(json.loads(self.rfile.read(int(self.headers["Content-Length"]))))
 
     def do_GET(self) -> None:
-        self.server.asked.append(self.path)
         parts = urlsplit(self.path)
         kind = parts.path.rsplit("/", 1)[1]
-        if kind == "broken":
-            self.reply(500, {"error": "no database"})
-            return
         filters = dict(parse_qsl(parts.query))
         found = [record for record in self.server.records.get(kind, [])
                  if all(record.get(key, value) == value for key, value in filters.items())]
@@ -110,12 +105,6 @@ class Handler(BaseHTTPRequestHandler):
         _, user, _, role = self.path.split("/")[-4:]
         self.server.granted.add((user, role))
         self.reply(204, {})
-
-
-@pytest.fixture(autouse=True)
-def kept_token(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Path:
-    monkeypatch.setattr(identity_records, "KEPT_TOKEN", tmp_path / "token")
-    return tmp_path / "token"
 
 
 @pytest.fixture
@@ -199,39 +188,25 @@ def test_permanent_errors_are_not_retried(keystone: Keystone, monkeypatch: pytes
         apply_patiently(asked)
 
 
-def test_each_service_gets_an_authenticated_request(keystone: Keystone) -> None:
-    check_urls = {"keystone": f"{keystone.url}/users/{{user}}/application_credentials",
-                  "cinder": f"{keystone.url}/{{project}}/types?limit=1"}
-    asked = {"url": keystone.url, "user": "admin", "password": "root", "project": "admin",
-             "errands": check_urls}
-    assert set(serve(asked)) == {"token", "keystone", "cinder"}
-    assert keystone.asked == ["/v3/users/u1/application_credentials", "/v3/p1/types?limit=1"]
-
-
-def test_the_token_is_reused_between_probes(keystone: Keystone, kept_token: Path) -> None:
-    asked = {"url": keystone.url, "user": "admin", "password": "root", "project": "admin", "errands": {}}
+def test_the_token_is_reused_between_logins(keystone: Keystone, tmp_path: Path) -> None:
+    login = {"url": keystone.url, "user": "admin", "password": "root", "project": "admin"}
+    kept = tmp_path / "token"
     for _ in range(3):
-        serve(asked)
+        cached_login(login, kept)
     assert keystone.logins == ["password", "token", "token"]
-    assert kept_token.stat().st_mode & 0o777 == 0o600
+    assert kept.stat().st_mode & 0o777 == 0o600
     keystone.token = "t2"   # the one before has expired
-    serve(asked)
-    serve(asked)
+    cached_login(login, kept)
+    cached_login(login, kept)
     assert keystone.logins[3:] == ["token", "password", "token"]
-    kept_token.write_text("")   # as while another probe rewrites it
-    assert set(serve(asked)) == {"token"}
+    kept.write_text("")   # as while another probe rewrites it
+    assert cached_login(login, kept)[0] == "t2"
 
 
-def test_a_failed_check_reports_its_url(keystone: Keystone) -> None:
-    asked = {"url": keystone.url, "user": "admin", "password": "root", "project": "admin",
-             "errands": {"glance": f"{keystone.url}/broken"}}
-    with pytest.raises(Refusal, match=r"GET http://127\.0\.0\.1:\d+/v3/broken: 500"):
-        serve(asked)
-
-
-def test_a_refused_connection_is_an_error() -> None:
+def test_a_refused_connection_is_an_error(tmp_path: Path) -> None:
+    login = {"url": "http://127.0.0.1:9", "user": "u", "password": "p", "project": "p"}
     with pytest.raises(Refusal, match="refused"):
-        serve({"url": "http://127.0.0.1:9", "user": "u", "password": "p", "project": "p", "errands": {}})
+        cached_login(login, tmp_path / "token")
 
 
 REVISIONS = {

@@ -214,14 +214,12 @@ def test_probe_output_is_parsed() -> None:
     parsed = health.parse_records({"rc": 0, "stdout": json.dumps(facts), "stderr": ""})
     assert parsed.schemas["keystone"].current
     assert parsed.endpoints == ("identity public RegionOne http://v",)
-    assert health.parse_agent_check({"stdout": '{"token": 0.5, "glance": 1}'}) == {"token": 0.5,
-                                                                                   "glance": 1.0}
     assert health.parse_status({"status": 503, "body": "", "seconds": 0.1}) == 503
 
 
 @pytest.mark.parametrize("reply", [
     None, {}, {"stdout": ""}, {"stdout": "[]"}, {"stdout": '{"token": "x"}'}])
 def test_other_output_is_unreadable(reply: dict[str, str] | None) -> None:
-    for parse in (health.parse_records, health.parse_agent_check, health.parse_status):
+    for parse in (health.parse_records, health.parse_requests, health.parse_status):
         with pytest.raises(Unreadable):
             parse(reply)  # type: ignore[arg-type]

@@ -167,15 +167,6 @@ def _all_served(reply: JsonValue) -> bool | Absent:
     return Absent("; ".join(each.reason for each in failed)) if failed else True
 
 
-def parse_agent_check(reply: JsonValue) -> dict[str, float]:
-    """Parse the output of ``identity_records.py serve``: the seconds for a token and for each service's
-    check."""
-    try:
-        return {name: float(took_s) for name, took_s in json.loads(_stdout(reply)).items()}
-    except (ValueError, TypeError, AttributeError) as problem:
-        raise Unreadable(f"cannot parse the synthetic checks' results: {problem}") from None
-
-
 def _stdout(reply: JsonValue) -> str:
     text = reply.get("stdout") if isinstance(reply, dict) else None
     return text if isinstance(text, str) else ""

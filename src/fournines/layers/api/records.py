@@ -91,15 +91,6 @@ def apply_request(site: Site, node: Node) -> Run:
     return Run((*NODE_PYTHON, SCRIPT, "apply"), stdin=json.dumps(desired), timeout_s=300.0)
 
 
-def serve_request(site: Site, node: Node) -> Run:
-    """Run the synthetic checks against this node's APIs until one fails. Kept for callers of the released
-    Python interface; the probes use ``check_request``."""
-    asked = {"url": f"{KEYSTONE.member_url(site, node)}/v3", "user": DRILL_USER, "project": DRILL_PROJECT,
-             "password": site.secret(DRILL_SECRET), "errands": check_urls(site, node),
-             "headers": headers(site)}
-    return Run((*NODE_PYTHON, SCRIPT, "serve"), stdin=json.dumps(asked), timeout_s=30.0)
-
-
 def check_request(site: Site, node: Node) -> Run:
     """Run the synthetic checks once from this node: through the VIP, and against its own APIs if it has any.
     """

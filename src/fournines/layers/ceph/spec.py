@@ -165,11 +165,6 @@ class CephSpec:
         differs = node in self.node_devices or node in self.node_file_size
         return self.node_db_devices.get(node, () if differs else self.db_devices)
 
-    @property
-    def file_bytes(self) -> int:
-        """``file_size`` in bytes, or 0."""
-        return _bytes(self.file_size)
-
     def file_bytes_of(self, node: str) -> int:
         """The size of a storage node's file, or 0 if it has devices."""
         return 0 if node in self.node_devices else _bytes(self.node_file_size.get(node, self.file_size))

@@ -38,7 +38,7 @@ GIVE_ARBITRATOR = "membership: give the arbitrator its certificate"
 GIVE_MEMBERS = "membership: give the members their certificate for the arbitrator"
 LET_GO = "membership: ask the arbitrator no more"
 BOOT = "membership.quorum_device"   # whether a removed arbitrator's client is still enabled
-START_QNETD, START_QDEVICE = start_of("membership", QNETD_UNIT), start_of("membership", QDEVICE_UNIT)
+START_QNETD = start_of("membership", QNETD_UNIT)
 VOTED = Fact(QUORUM, "arbitrator", Test.EQ, Vote.GIVEN)
 # One member may go down without losing quorum, with an arbitrator or while one is being removed. A member
 # with no quorum device configured needs no spare vote. One whose configured device is not running does.

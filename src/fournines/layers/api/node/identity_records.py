@@ -3,7 +3,6 @@
 
     identity_records.py facts PACKAGE:MIGRATIONS:CONFIG...   query the databases as root; print JSON
     identity_records.py apply                                create the records given as JSON on stdin
-    identity_records.py serve                                call each API as a client; print the seconds
 
 ``apply`` is idempotent. It does not change correct records, and does not reset a working password, which
 would revoke the user's tokens.
@@ -27,12 +26,11 @@ from pathlib import Path
 from typing import Any
 
 sys.path.append("/usr/lib/fournines/python")   # see shipped_library.py
-from fournines.layers.node.openstack_rest import Json, Refusal, ask, cached_login, token
+from fournines.layers.node.openstack_rest import Json, Refusal, ask, token
 
 SQL_TIMEOUT_S = 3
 PAUSES_S = (1.0, 2.0, 4.0)     # in total longer than a failover
 NO_SUCH_TABLE = 1146
-KEPT_TOKEN = Path("/run/fournines/client.token")
 
 
 # ---------------------------------------------------------------------------------------------------- facts
@@ -314,28 +312,6 @@ def ensure_service(identity: Identity, service: Json, region: str) -> None:
                         {"url": service.get(f"{interface}_url", service["url"]), "enabled": True})
 
 
-# ---------------------------------------------------------------------------------------------------- serve
-
-
-def issue_again(asked: Json) -> tuple[str, Json]:
-    """Log in as the drills' user, with the token of the last run if possible."""
-    return cached_login(asked, KEPT_TOKEN)
-
-
-def serve(asked: Json) -> Json:
-    """Get a token from the local Keystone and send each service's synthetic check. Return the seconds of
-    each."""
-    began = time.monotonic()
-    issued, of = issue_again(asked)
-    seconds = {"token": round(time.monotonic() - began, 3)}
-    for service, url in asked["errands"].items():
-        began = time.monotonic()
-        ask("GET", url.format(user=of["user"]["id"], project=of["project"]["id"]), None,
-            {**asked.get("headers", {}).get(service, {}), "X-Auth-Token": issued})
-        seconds[service] = round(time.monotonic() - began, 3)
-    return seconds
-
-
 def main() -> None:
     """Run one subcommand. It prints at most one JSON object; an error is one line on stderr."""
     try:
@@ -344,10 +320,8 @@ def main() -> None:
                 print(json.dumps(facts(services)))
             case ["apply"]:
                 apply_patiently(json.load(sys.stdin))
-            case ["serve"]:
-                print(json.dumps(serve(json.load(sys.stdin))))
             case _:
-                sys.exit("usage: identity_records.py facts PACKAGE:MIGRATIONS:CONFIG... | apply | serve")
+                sys.exit("usage: identity_records.py facts PACKAGE:MIGRATIONS:CONFIG... | apply")
     except (Refusal, OSError, configparser.Error) as error:
         sys.exit(str(error))
 

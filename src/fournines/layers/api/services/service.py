@@ -166,9 +166,6 @@ class ApiService:
     port: int = 0
     """0 for a service without an API."""
     endpoint: Endpoint | None = None
-    migrate: Run | None = None
-    """With ``migrations``: the only entry of ``databases``, as released callers give and read it."""
-    migrations: str = ""
     expand: tuple[Run, ...] = ()
     """The part of its migration that older servers tolerate. Empty if they tolerate all of it."""
     migrate_data: Run | None = None
@@ -260,17 +257,10 @@ class ApiService:
     agent_user: AgentUser | None = None
 
     def __post_init__(self) -> None:
-        if self.migrate and not self.databases:
-            object.__setattr__(self, "databases", (Database(self.user, (self.migrate,), self.migrations),))
-        elif not self.migrate and len(self.databases) == 1:
-            object.__setattr__(self, "migrate", self.databases[0].migrate[0])
-            object.__setattr__(self, "migrations", self.databases[0].revisions)
         listing = [each.release for each in PLATFORMS if self.key in each.release.services]
         if listing and not self.releases:
             object.__setattr__(self, "releases", tuple(dict.fromkeys(each.name for each in listing)))
             object.__setattr__(self, "packages", self.packages or listing[-1].services[self.key])
-        elif self.packages and not self.releases:   # one that no release lists is for the oldest
-            object.__setattr__(self, "releases", (PLATFORMS[-1].release.name,))
 
     def on_layer(self, layer: str) -> ApiService:
         """The start of its variant for clusters with that layer."""

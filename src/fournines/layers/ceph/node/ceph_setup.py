@@ -72,11 +72,6 @@ def _active() -> set[str]:
     return found
 
 
-def active_osds() -> int:
-    """The number of active local OSDs."""
-    return len(_active())
-
-
 def failed_osds(expected: int, active: set[str]) -> list[Osd]:
     """The OSDs whose disk is gone or unreadable, and those that keep crashing while others here run. If all
     crash, the cause is more likely their configuration."""

@@ -15,7 +15,7 @@ from fournines.blueprint.running_config import RunningConfig
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.volumes import Volume
 from fournines.layers.layer import Site
-from fournines.layers.messaging.active_passive.artifacts import CODE_SCRIPT, HERE, PATCHES, patches
+from fournines.layers.messaging.active_passive.artifacts import CODE_SCRIPT, HERE, patches
 from fournines.layers.messaging.active_passive.resources import RABBITMQ
 from fournines.layers.messaging.artifacts import BROKER_FILES, BROKER_UNIT, DATADIR, EPMD_PORT
 from fournines.layers.messaging.health import BROKER, PORT_MAPPER, asking, parse_broker, parse_port_mapper
@@ -42,10 +42,9 @@ def effective(nodes: tuple[str, ...]) -> RunningConfig:
     return RunningConfig("messaging", "rabbitmq", RABBITMQ, (BROKER_UNIT,), nodes)
 
 
-def probes(site: Site | tuple[str, ...], files: Mapping[str, Sequence[NodeFile]]) -> tuple[Probe, ...]:
-    """The probes of every node, although the broker responds on only one. ``files`` has each node's files.
-    Node names in place of the site stand for a broker that needs the patches."""
-    nodes, patched = (site.controllers, patches(site)) if isinstance(site, Site) else (site, PATCHES)
+def probes(site: Site, files: Mapping[str, Sequence[NodeFile]]) -> tuple[Probe, ...]:
+    """The probes of every node, although the broker responds on only one. ``files`` has each node's files."""
+    nodes, patched = site.controllers, patches(site)
     current = Run((*NODE_PYTHON, CODE_SCRIPT, "current"), check=False)
     return (
         Probe(BROKER, dict.fromkeys(nodes, asking(HERE)), parse_broker),
