@@ -231,5 +231,3 @@ async def test_the_output_stays_short_with_many_computes():
     data = state.as_data()
     computes = data["members"][-1]
     assert len(computes["unhealthy"]) == 90
-    assert (computes["well"], computes["unwell"]) == (computes["healthy"], computes["unhealthy"])
-    assert (data["seats"], data["proofs"]) == (data["singletons"], data["self_tests"])

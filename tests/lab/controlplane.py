@@ -145,8 +145,8 @@ class ControlPlane:
 
     def holders(self, singleton: str) -> list[str]:
         """The nodes that have it, according to ``status``."""
-        seats = self.run("status", "--json").data["seats"]
-        (nodes,) = (seat["holders"] for seat in seats if seat["name"] == singleton)
+        roles = self.run("status", "--json").data["singletons"]
+        (nodes,) = (role["holders"] for role in roles if role["name"] == singleton)
         return nodes
 
     def holder(self, singleton: str) -> str:

@@ -41,10 +41,10 @@ def test_a_second_apply_changes_nothing(plane: ControlPlane) -> None:
 
 def test_status_shows_when_fencing_was_last_tested(plane: ControlPlane) -> None:
     status = plane.run("status", "--json").data
-    singletons = {singleton["name"]: singleton["holders"] for singleton in status["seats"]}  # type: ignore[attr-defined]
+    singletons = {singleton["name"]: singleton["holders"] for singleton in status["singletons"]}  # type: ignore[attr-defined]
     assert singletons["vip internal"] == holders(plane)
     assert len(singletons["controller of Pacemaker"]) == 1
-    self_tests = status["proofs"]
+    self_tests = status["self_tests"]
     assert isinstance(self_tests, list)
     assert len([self_test for self_test in self_tests if self_test["at"]]) == len(NODES)
 

@@ -99,9 +99,8 @@ def loses_power(plane: ControlPlane) -> tuple[str, str, list[str]]:
 def test_every_invariant_holds_and_a_second_apply_changes_nothing(plane: ControlPlane) -> None:
     assert "invariants hold" in plane.wait_healthy().out
     plane.assert_no_plan()
-    assert membership(plane) == {"layer": "membership", "well": ["node1", "node2", "arbiter"], "unwell": {},
-                                 "healthy": ["node1", "node2", "arbiter"], "unhealthy": {},
-                                 "needs": 2, "margin": 1}
+    assert membership(plane) == {"layer": "membership", "healthy": ["node1", "node2", "arbiter"],
+                                 "unhealthy": {}, "needs": 2, "margin": 1}
 
 
 def test_the_vote_requires_tls_with_a_client_certificate(plane: ControlPlane) -> None:
@@ -142,7 +141,7 @@ def test_losing_the_arbitrator_stops_nothing(plane: ControlPlane) -> None:
 
     def without() -> bool:
         shown.update(membership(plane))
-        return shown["well"] == list(MEMBERS)
+        return shown["healthy"] == list(MEMBERS)
 
     try:
         eventually(without, "the vote of the arbitrator is missed")

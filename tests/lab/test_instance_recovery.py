@@ -31,7 +31,7 @@ def await_status(plane: ControlPlane, compute: str, words: str) -> None:
     deadline = time.monotonic() + 600
     while True:
         rows = {each["layer"]: each for each in plane.run("status", plane.file, "--json").data["members"]}
-        said = rows["instance recovery"]["unwell"].get(compute, "")
+        said = rows["instance recovery"]["unhealthy"].get(compute, "")
         if words in said:
             return
         assert time.monotonic() < deadline, said

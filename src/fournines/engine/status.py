@@ -142,11 +142,8 @@ class Status:
 
     def as_data(self) -> dict[str, object]:
         """Plain data for ``--json``."""
-        members = [{**asdict(item), "margin": item.margin, "well": item.healthy, "unwell": item.unhealthy}
-                   for item in self.members]
-        plain = asdict(self)
-        return {**plain, "seats": plain["singletons"], "proofs": plain["self_tests"], "members": members,
-                "serves": self.serves, "state": self.state.value}
+        members = [{**asdict(item), "margin": item.margin} for item in self.members]
+        return {**asdict(self), "members": members, "serves": self.serves, "state": self.state.value}
 
 
 def status(cluster: Cluster, blueprint: Blueprint, snapshot: Snapshot) -> Status:

@@ -15,7 +15,7 @@ NODES = ("ctl1", "ctl2", "ctl3")
 
 def roles(plane: ControlPlane) -> dict[str, str]:
     return {singleton["name"]: singleton["holders"][0]
-            for singleton in plane.run("status", "--json").data["seats"]}
+            for singleton in plane.run("status", "--json").data["singletons"]}
 
 
 def boot_ids(plane: ControlPlane) -> set[str]:

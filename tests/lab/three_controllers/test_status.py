@@ -30,7 +30,7 @@ def test_every_invariant_holds(plane: ControlPlane) -> None:
 @pytest.mark.quick
 def test_status_shows_one_holder_for_each_singleton_role(plane: ControlPlane) -> None:
     status = plane.run("status", "--json").data
-    singletons = {singleton["name"]: singleton["holders"] for singleton in status["seats"]}  # type: ignore[attr-defined]
+    singletons = {singleton["name"]: singleton["holders"] for singleton in status["singletons"]}  # type: ignore[attr-defined]
     assert all(len(holders) == 1 for holders in singletons.values()), singletons
     assert {"vip internal", "database writer"} <= set(singletons)
 
@@ -63,7 +63,7 @@ def test_status_fails_while_only_keystone_cannot_reach_the_database(plane: Contr
     assert (text.code, status.code) == (1, 1), text.out
     assert text.out.startswith("controllers has an outage: keystone"), text.out
     assert not re.search(r"\bavailable\b", text.out), text.out
-    healthy = {each["layer"]: each["well"] for each in status.data["members"]}
+    healthy = {each["layer"]: each["healthy"] for each in status.data["members"]}
     assert (healthy["keystone"], healthy["database"]) == ([], list(NODES)), status.out
     assert 'fournines_available{cluster="controllers"} 0.0' in metrics
     assert 'fournines_service_available{cluster="controllers",service="keystone"} 0.0' in metrics
