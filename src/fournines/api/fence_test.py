@@ -222,7 +222,7 @@ class FenceTest:
 def _verdict(node: str, hit: list[str], failed: str) -> tuple[str, str]:
     """The problem and its remedy, from the nodes that stopped answering and the agent's failure."""
     if others := [name for name in hit if name != node]:
-        return (f"{', '.join(others)} lost power {'as healthy as' if node in hit else 'instead of'} {node}",
+        return (f"{', '.join(others)} lost power {'as well as' if node in hit else 'instead of'} {node}",
                 "correct the device's address or plug in the cluster file, then apply")
     if failed:
         return failed, "check that the device answers, and that its account may control the power"
