@@ -9,7 +9,7 @@ import base64
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-from fournines.blueprint.predicate import Evaluation, Predicate, evaluate
+from fournines.blueprint.predicate import Evaluation, Predicate
 from fournines.blueprint.requests import JsonValue, ReadFile
 from fournines.blueprint.snapshot import Probe, Snapshot
 
@@ -64,7 +64,7 @@ class UnlessDrained:
     part: Predicate
 
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        serving, inner = evaluate(InService(), snapshot, node), evaluate(self.part, snapshot, node)
+        serving, inner = InService().evaluate(snapshot, node), self.part.evaluate(snapshot, node)
         return inner if serving.truth else Evaluation(True, serving.because, serving.consulted)
 
     def __str__(self) -> str:
@@ -80,7 +80,7 @@ class DoneOrStopped:
     done: Predicate
 
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        inner, state = evaluate(self.done, snapshot, node), snapshot.value(self.drained, PROBE)
+        inner, state = self.done.evaluate(snapshot, node), snapshot.value(self.drained, PROBE)
         if inner.truth is None and state == FULLY:
             return Evaluation(True, f"{self.drained}: is {FULLY}", ((self.drained, PROBE, FULLY),))
         return inner

@@ -152,7 +152,7 @@ class All:
     parts: tuple[Predicate, ...]
 
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        return _all([evaluate(part, snapshot, node) for part in self.parts])
+        return _all([part.evaluate(snapshot, node) for part in self.parts])
 
     def __str__(self) -> str:
         return " and ".join(map(str, self.parts))
@@ -165,7 +165,7 @@ class Either:
     parts: tuple[Predicate, ...]
 
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        return _any([evaluate(part, snapshot, node) for part in self.parts])
+        return _any([part.evaluate(snapshot, node) for part in self.parts])
 
     def __str__(self) -> str:
         return " or ".join(map(str, self.parts))
@@ -178,7 +178,7 @@ class Surely:
     part: Predicate
 
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        inner = evaluate(self.part, snapshot, node)
+        inner = self.part.evaluate(snapshot, node)
         return Evaluation(inner.truth is True, inner.because, inner.consulted)
 
     def __str__(self) -> str:
@@ -192,7 +192,7 @@ class Not:
     part: Predicate
 
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        inner = evaluate(self.part, snapshot, node)
+        inner = self.part.evaluate(snapshot, node)
         return Evaluation(None if inner.truth is None else not inner.truth, inner.because, inner.consulted)
 
     def __str__(self) -> str:
@@ -228,7 +228,7 @@ class OnEvery:
     part: Predicate
 
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        return _all([evaluate(self.part, snapshot, each) for each in self.nodes
+        return _all([self.part.evaluate(snapshot, each) for each in self.nodes
                      if not isinstance(snapshot.gone.get(each), Skipped)])
 
     def __str__(self) -> str:
@@ -243,7 +243,7 @@ class OnAny:
     part: Predicate
 
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        return _any([evaluate(self.part, snapshot, each) for each in self.nodes])
+        return _any([self.part.evaluate(snapshot, each) for each in self.nodes])
 
     def __str__(self) -> str:
         return f"on any of {name_list(self.nodes)}: {self.part}"
@@ -257,7 +257,7 @@ class OnOthers:
     part: Predicate
 
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        return _all([evaluate(self.part, snapshot, each) for each in self.nodes if each != node])
+        return _all([self.part.evaluate(snapshot, each) for each in self.nodes if each != node])
 
     def __str__(self) -> str:
         return f"on all others of {name_list(self.nodes)}: {self.part}"
@@ -272,7 +272,7 @@ class OnExactly:
     part: Predicate
 
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        evaluated = [evaluate(self.part, snapshot, each) for each in self.nodes]
+        evaluated = [self.part.evaluate(snapshot, each) for each in self.nodes]
         certain, possible = _tally(evaluated)
         truth = None if certain != possible and certain <= self.count <= possible else certain == self.count
         more = "" if certain == possible else " (or more)"
@@ -293,7 +293,7 @@ class OnAtLeast:
     part: Predicate
 
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        evaluated = [evaluate(self.part, snapshot, each) for each in self.nodes]
+        evaluated = [self.part.evaluate(snapshot, each) for each in self.nodes]
         certain, possible = _tally(evaluated)
         truth = True if certain >= self.count else None if possible >= self.count else False
         because = [f"{certain} of {len(self.nodes)} qualify, and {self.count} must",
@@ -334,12 +334,12 @@ class Agree:
 
 def holders(predicate: Predicate, snapshot: Snapshot, nodes: Iterable[str]) -> tuple[str, ...]:
     """The nodes on which the predicate holds."""
-    return tuple(node for node in nodes if evaluate(predicate, snapshot, node).truth is True)
+    return tuple(node for node in nodes if predicate.evaluate(snapshot, node).truth is True)
 
 
 def first_known(predicate: Predicate, snapshot: Snapshot, nodes: tuple[str, ...]) -> Evaluation:
     """The evaluation of the first node on which it is known, else that of the first node."""
-    evaluated = [evaluate(predicate, snapshot, each) for each in nodes]
+    evaluated = [predicate.evaluate(snapshot, each) for each in nodes]
     return next((each for each in evaluated if each.truth is not None), evaluated[0])
 
 

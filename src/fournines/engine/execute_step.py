@@ -9,7 +9,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Generic, TypeVar
 
-from fournines.blueprint.predicate import Evaluation, evaluate
+from fournines.blueprint.predicate import Evaluation
 from fournines.blueprint.requests import (
     Failed,
     InstallPackages,
@@ -177,7 +177,7 @@ class Acting:
                           hint="bring the node back, then apply again; a step does not run on unknown state")
         if step.only_if is None:
             return
-        precondition = evaluate(step.only_if, snapshot, decision.node)
+        precondition = step.only_if.evaluate(snapshot, decision.node)
         if precondition.truth is not True:
             raise Refused(f"refused: the precondition {not_true(precondition)}\n"
                           f"expected: {step.only_if}\nfound: {precondition.because}", hint=step.refusal)
@@ -196,7 +196,7 @@ class Acting:
         if step.until is None:
             return False
         snapshot = await self._observe(consulted((step.until.holds,), node, self._blueprint.nodes))
-        return evaluate(step.until.holds, snapshot, node).truth is True
+        return step.until.holds.evaluate(snapshot, node).truth is True
 
     async def _observe(self, pairs: frozenset[Asked], retry: tuple[str, ...] = ()) -> Snapshot:
         """Run the probes, and retry those in ``retry`` if they get no answer.
@@ -266,7 +266,7 @@ class Acting:
             if watch is not None:
                 with suppress(Unreachable):   # the gate waits for the node
                     await watch.poll()
-            return evaluate(gate.holds, await self._observe(pairs), node)
+            return gate.holds.evaluate(await self._observe(pairs), node)
 
         def progress(last_seen: str, elapsed_s: float) -> None:
             self._tell(ActionWaiting(step.name, node, waiting_for, last_seen, elapsed_s, timeout_s))

@@ -7,7 +7,7 @@ import time
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from fournines.blueprint.predicate import Predicate, evaluate
+from fournines.blueprint.predicate import Predicate
 from fournines.blueprint.requests import Failed, Reply, Request
 from fournines.blueprint.snapshot import Absent, Gone, Probe, Snapshot, combined
 from fournines.blueprint.steps import Step
@@ -164,7 +164,7 @@ def consulted(predicates: Iterable[Predicate | None], node: str, nodes: Iterable
     recorder = _Recorder(_NoValues(nodes if isinstance(nodes, Collection) else tuple(nodes)), {})
     for predicate in predicates:
         if predicate is not None:
-            evaluate(predicate, recorder, node)
+            predicate.evaluate(recorder, node)
     return frozenset(recorder.asked)
 
 

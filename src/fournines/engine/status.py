@@ -9,7 +9,7 @@ from enum import StrEnum
 
 from fournines.blueprint.contribution import Members, SelfTest, Singleton, StorageReport, StuckResource
 from fournines.blueprint.drained import drained_nodes
-from fournines.blueprint.predicate import evaluate, holders
+from fournines.blueprint.predicate import holders
 from fournines.blueprint.snapshot import Snapshot
 from fournines.cluster.topology import Cluster
 from fournines.engine.compile import Blueprint
@@ -195,15 +195,15 @@ def _self_test(self_test: SelfTest, snapshot: Snapshot) -> SelfTestStatus:
 
 def _singleton(singleton: Singleton, snapshot: Snapshot) -> SingletonStatus:
     unknown = [node
-               for node in singleton.candidates if evaluate(singleton.holder, snapshot, node).truth is None]
+               for node in singleton.candidates if singleton.holder.evaluate(snapshot, node).truth is None]
     return SingletonStatus(singleton.name, holders(singleton.holder, snapshot, singleton.candidates),
                            tuple(unknown))
 
 
 def _members(item: Members, snapshot: Snapshot) -> MembersStatus:
-    evaluated = {node: evaluate(item.healthy, snapshot, node) for node in item.nodes}
+    evaluated = {node: item.healthy.evaluate(snapshot, node) for node in item.nodes}
     if item.works is not None:   # the health check's reason is the more basic one
-        evaluated |= {node: evaluate(item.works, snapshot, node)
+        evaluated |= {node: item.works.evaluate(snapshot, node)
                       for node in item.nodes if evaluated[node].truth}
     healthy = tuple(node for node, evaluation in evaluated.items() if evaluation.truth)
     unhealthy = {node: evaluation.because for node, evaluation in evaluated.items() if not evaluation.truth}

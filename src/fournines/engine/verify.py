@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.drained import drained_nodes
 from fournines.blueprint.node_names import name_list
-from fournines.blueprint.predicate import Evaluation, evaluate
+from fournines.blueprint.predicate import Evaluation
 from fournines.blueprint.snapshot import Snapshot
 from fournines.engine.compile import Blueprint
 from fournines.engine.observe import consulted
@@ -51,7 +51,7 @@ class Checked:
 
 def verify_one(invariant: Invariant, snapshot: Snapshot) -> Checked:
     """Evaluate one invariant. It is about the cluster, so it gets no node."""
-    evaluation = evaluate(invariant.holds, snapshot, "")
+    evaluation = invariant.holds.evaluate(snapshot, "")
     if invariant.needs_all and not evaluation.truth and (drained := drained_nodes(snapshot)):
         invariant = replace(invariant, severity=Severity.WARNING,
                             remedy=f"this is expected until {name_list(drained)} is resumed")

@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 
 from fournines.blueprint.contribution import Contribution
 from fournines.blueprint.files import NodeFile, digest
-from fournines.blueprint.predicate import Evaluation, Fact, Predicate, evaluate
+from fournines.blueprint.predicate import Evaluation, Fact, Predicate
 from fournines.blueprint.requests import FileFacts, JsonValue, Request, WriteFile
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
 from fournines.blueprint.steps import Gate, On, Step, restart_of
@@ -258,7 +258,7 @@ class _Loaded:
     desired: Mapping[str, str]
 
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        inner = evaluate(Fact(self.probe, desired=self.desired[node]), snapshot, node)
+        inner = Fact(self.probe, desired=self.desired[node]).evaluate(snapshot, node)
         if inner.truth is None:
             return inner
         what = "is loaded" if inner.truth else "is new"

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from fournines import layers
 from fournines.api.record import applied, releases
-from fournines.blueprint.predicate import All, Either, Evaluation, evaluate
+from fournines.blueprint.predicate import All, Either, Evaluation
 from fournines.blueprint.requests import Run
 from fournines.blueprint.steps import Gate, On, Step
 from fournines.cluster.changes.compare import Change, compare
@@ -47,8 +47,8 @@ class _NoneOutdated:
     units: Mapping[str, FilesAsDesired]
 
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        found = evaluate(All(tuple(Either((UnitIn(unit, Phase.STOPPED), files))
-                                   for unit, files in self.units.items())), snapshot, node)
+        found = All(tuple(Either((UnitIn(unit, Phase.STOPPED), files))
+                                   for unit, files in self.units.items())).evaluate(snapshot, node)
         because = str(self) if found.truth else "services run with the former address"
         return found if found.truth is None else replace(found, because=f"{node}: {because}")
 

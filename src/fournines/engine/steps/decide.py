@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from enum import StrEnum
 
-from fournines.blueprint.predicate import Evaluation, Predicate, evaluate
+from fournines.blueprint.predicate import Evaluation, Predicate
 from fournines.blueprint.requests import InstallPackages, MakeDirectory, Request, WriteFile
 from fournines.blueprint.snapshot import Snapshot
 from fournines.blueprint.steps import On, Step
@@ -55,7 +55,7 @@ def decide(step: Step, snapshot: Snapshot) -> tuple[Decision, ...]:
         return (_choose_one(step, decisions, snapshot),)
     if step.on is On.ROLLING and step.until is not None:
         healthy = step.until.holds
-        decisions.sort(key=lambda each: (evaluate(healthy, snapshot, each.node).truth is True,
+        decisions.sort(key=lambda each: (healthy.evaluate(snapshot, each.node).truth is True,
                                          not precondition_holds(step, each, snapshot)))
     return tuple(decisions)
 
@@ -66,7 +66,7 @@ def decide_for(step: Step, node: str, snapshot: Snapshot) -> Decision:
         if node in snapshot.gone:
             return Decision(node, DecisionKind.UNKNOWN, f"{node}: {snapshot.gone[node]}")
         return Decision(node, DecisionKind.ACT, f"{node}: runs every time")
-    evaluation = evaluate(step.unless, snapshot, node)
+    evaluation = step.unless.evaluate(snapshot, node)
     if evaluation.truth is None and cannot_reach(evaluation, snapshot):
         return Decision(node, DecisionKind.UNKNOWN, evaluation.because, evaluation.consulted)
     if evaluation.truth is None:
@@ -93,7 +93,7 @@ def _choose_one(step: Step, decisions: Sequence[Decision], snapshot: Snapshot) -
 
 def precondition_holds(step: Step, decision: Decision, snapshot: Snapshot) -> bool:
     """Whether it is known to hold on the decision's node."""
-    return step.only_if is None or evaluate(step.only_if, snapshot, decision.node).truth is True
+    return step.only_if is None or step.only_if.evaluate(snapshot, decision.node).truth is True
 
 
 def cannot_reach(evaluation: Evaluation, snapshot: Snapshot) -> tuple[str, ...]:
@@ -124,6 +124,6 @@ def drift(request: WriteFile | MakeDirectory, snapshot: Snapshot, node: str) -> 
 
 def precondition_now(predicate: Predicate, snapshot: Snapshot, node: str) -> str:
     """The precondition and its current state, in one line."""
-    evaluation = evaluate(predicate, snapshot, node)
+    evaluation = predicate.evaluate(snapshot, node)
     now = "holds" if evaluation.truth else f"not yet: {evaluation.because}"
     return f"{predicate} ({now})"

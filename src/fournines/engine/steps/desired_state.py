@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 
 from fournines.blueprint.files import NodeDirectory, NodeFile, digest
-from fournines.blueprint.predicate import Evaluation, Predicate, evaluate
+from fournines.blueprint.predicate import Evaluation, Predicate
 from fournines.blueprint.requests import (
     FileFacts,
     JsonValue,
@@ -184,7 +184,7 @@ class StartedWith:
     """The stamp that records this, by node."""
 
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        evaluation = evaluate(FilesAsDesired({node: (self.stamps[node],)}), snapshot, node)
+        evaluation = FilesAsDesired({node: (self.stamps[node],)}).evaluate(snapshot, node)
         if evaluation.truth is None:
             return evaluation
         verb = "was" if evaluation.truth else "has not been"
@@ -271,7 +271,7 @@ class When:
     part: Predicate
 
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        condition, part = evaluate(self.condition, snapshot, node), evaluate(self.part, snapshot, node)
+        condition, part = self.condition.evaluate(snapshot, node), self.part.evaluate(snapshot, node)
         consulted = (*condition.consulted, *part.consulted)
         if condition.truth is False:
             return Evaluation(True, condition.because, consulted)

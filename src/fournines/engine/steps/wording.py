@@ -28,7 +28,6 @@ from fournines.blueprint.predicate import (
     Predicate,
     Surely,
     Test,
-    evaluate,
 )
 from fournines.blueprint.snapshot import Absent, Gone, Snapshot
 from fournines.engine.steps import fact_words
@@ -136,12 +135,12 @@ class Wording:
 
     def holds(self, predicate: Predicate, node: str) -> bool:
         """Whether it is known to hold."""
-        return evaluate(predicate, self._snapshot, node).truth is True
+        return predicate.evaluate(self._snapshot, node).truth is True
 
     def found(self, predicate: Predicate, node: str) -> str:
         """What was found. Each finding names its nodes, unless that is only ``node``."""
         by_node: dict[str, list[_Cause]] = {}
-        for cause in self._causes(_Cause(predicate, node, evaluate(predicate, self._snapshot, node))):
+        for cause in self._causes(_Cause(predicate, node, predicate.evaluate(self._snapshot, node))):
             by_node.setdefault(cause.node, []).append(cause)
         nodes: dict[str, list[str]] = {}
         for name, causes in by_node.items():
@@ -154,7 +153,7 @@ class Wording:
 
     def _causes(self, found: _Cause) -> Iterator[_Cause]:
         parts = self._parts(found.predicate, found.node) if self.is_raw(found.evaluation.because) else []
-        evaluated = [_Cause(part, node, evaluate(part, self._snapshot, node)) for part, node in parts]
+        evaluated = [_Cause(part, node, part.evaluate(self._snapshot, node)) for part, node in parts]
         if not evaluated:
             yield found
         for cause in [each

@@ -17,7 +17,6 @@ from fournines.blueprint.predicate import (
     OnAny,
     OnEvery,
     Predicate,
-    evaluate,
 )
 from fournines.blueprint.requests import HttpGet, JsonValue, TcpConnect
 from fournines.blueprint.snapshot import Absent, Probe, Snapshot, Unreadable
@@ -100,8 +99,8 @@ class ServesAny:
     part: Serves
 
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        on_any = evaluate(OnAny(self.nodes, self.part), snapshot, node)
-        return on_any if on_any.truth else evaluate(OnEvery(self.nodes, self.part), snapshot, node)
+        on_any = OnAny(self.nodes, self.part).evaluate(snapshot, node)
+        return on_any if on_any.truth else OnEvery(self.nodes, self.part).evaluate(snapshot, node)
 
     def __str__(self) -> str:
         return str(self.part)

@@ -6,7 +6,7 @@ import json
 from dataclasses import dataclass
 
 from fournines.blueprint.contribution import HealthCheck, Invariant, StorageReport
-from fournines.blueprint.predicate import All, Fact, FirstKnown, evaluate
+from fournines.blueprint.predicate import All, Fact, FirstKnown
 from fournines.blueprint.requests import JsonValue
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
 from fournines.findings import Severity
@@ -92,6 +92,6 @@ def report(ceph: Topology, snapshot: Snapshot) -> StorageReport | None:
     if checks is None or usage is None:
         return StorageReport("ceph", checks.raised) if checks else None
     absorbs = _absorbs_loss(ceph)
-    fits = evaluate(FirstKnown(ceph.monitors, absorbs), snapshot, "").truth if absorbs else None
+    fits = FirstKnown(ceph.monitors, absorbs).evaluate(snapshot, "").truth if absorbs else None
     return StorageReport("ceph", checks.raised, usage.used << 10, sum(usage.sizes.values()) << 10,
                          usage.fullest, fits)

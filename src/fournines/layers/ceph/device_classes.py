@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
 from fournines.blueprint.contribution import Invariant
-from fournines.blueprint.predicate import All, Evaluation, Fact, FirstKnown, evaluate
+from fournines.blueprint.predicate import All, Evaluation, Fact, FirstKnown
 from fournines.blueprint.snapshot import Snapshot
 from fournines.errors import ClusterFileError
 from fournines.findings import Finding, Severity
@@ -36,7 +36,7 @@ class HoldsReplicas:
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         state = snapshot.value(node, health.CLUSTER)
         if not isinstance(state, health.ClusterState):
-            return evaluate(Fact(health.CLUSTER), snapshot, node)
+            return Fact(health.CLUSTER).evaluate(snapshot, node)
         domains = {self.ceph.racks.get(host, host) for host in state.classes.get(self.name, ())}
         because = (f"class {self.name} has OSDs in {len(domains)} of the {REPLICAS} "
                    f"{self.ceph.failure_domain}s that it needs; Ceph has {', '.join(state.classes)}")
@@ -57,7 +57,7 @@ class HasRule:
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         state = snapshot.value(node, health.CLUSTER)
         if not isinstance(state, health.ClusterState):
-            return evaluate(Fact(health.CLUSTER), snapshot, node)
+            return Fact(health.CLUSTER).evaluate(snapshot, node)
         seen = state.pools.get(self.pool, "missing")
         return Evaluation(seen.endswith(f"rule {self.rule}"), f"{node}: pool {self.pool}: {seen}",
                           ((node, f"{health.CLUSTER}.pools.{self.pool}", seen),))

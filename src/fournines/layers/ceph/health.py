@@ -19,7 +19,6 @@ from fournines.blueprint.predicate import (
     OnEvery,
     Predicate,
     Test,
-    evaluate,
 )
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run, UnixAsk
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
@@ -322,7 +321,7 @@ class UpAndIn:
     storage: tuple[str, ...]
 
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        found = evaluate(Fact(CLUSTER, "osds_up_and_in", reason="osds"), snapshot, node)
+        found = Fact(CLUSTER, "osds_up_and_in", reason="osds").evaluate(snapshot, node)
         state, local = snapshot.value(node, CLUSTER), [snapshot.value(name, OSDS) for name in self.storage]
         failed = {number for each in local if isinstance(each, LocalOsds) for number in each.failed}
         if isinstance(state, ClusterState) and state.not_serving and failed.issuperset(state.not_serving):

@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.preconditions import precondition
-from fournines.blueprint.predicate import Evaluation, Fact, OnEvery, Test, evaluate, unless_false
+from fournines.blueprint.predicate import Evaluation, Fact, OnEvery, Test, unless_false
 from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
 from fournines.blueprint.steps import Step
@@ -62,7 +62,7 @@ class _Unexpired:
     remedy: str
 
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        found = evaluate(Fact(_probe(self.name), test=Test.GE, desired=0), snapshot, node)
+        found = Fact(_probe(self.name), test=Test.GE, desired=0).evaluate(snapshot, node)
         if found.truth is None:
             return replace(found, consulted=((node, _probe(self.name), "unknown"),))
         what = str(self) if found.truth else f"the {self.name} certificate has expired: {self.remedy}"
@@ -82,7 +82,7 @@ def expired(cluster: Cluster, snapshot: Snapshot) -> set[str]:
     """The names of the generated certificates that have expired on a controller."""
     return {name for name, _, _ in _certificates(cluster) for node in cluster.controllers
             if name not in cluster.tls.own
-            and evaluate(_unexpired(cluster, name), snapshot, node.name).truth is False}
+            and _unexpired(cluster, name).evaluate(snapshot, node.name).truth is False}
 
 
 def checks(cluster: Cluster) -> Iterator[Step]:

@@ -21,7 +21,6 @@ from fournines.blueprint.predicate import (
     OnExactly,
     Predicate,
     Test,
-    evaluate,
 )
 from fournines.blueprint.requests import JsonValue, ReadFile, Run, UnixAsk
 from fournines.blueprint.snapshot import Gone, Probe, Snapshot, Unreadable
@@ -159,7 +158,7 @@ class RunsWith:
     desired: Mapping[str, str]
 
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        inner = evaluate(Fact(HAPROXY, "configuration", desired=self.desired[node]), snapshot, node)
+        inner = Fact(HAPROXY, "configuration", desired=self.desired[node]).evaluate(snapshot, node)
         if inner.truth is None:
             return inner
         which = "the desired" if inner.truth else "another"
@@ -186,8 +185,8 @@ class RoutedByHolder:
         holding = holds(self.listener.vip)
         # Every HAProxy is read, so that ``consulted`` finds their probes without knowing the holder.
         routes = Fact(HAPROXY, f"active.{self.listener.name}", desired=node)
-        evaluated = {each: evaluate(routes, snapshot, each) for each in self.holders}
-        having = [each for each in self.holders if evaluate(holding, snapshot, each).truth is True]
+        evaluated = {each: routes.evaluate(snapshot, each) for each in self.holders}
+        having = [each for each in self.holders if holding.evaluate(snapshot, each).truth is True]
         if len(having) != 1:
             return Evaluation(None, f"{len(having)} nodes hold the VIP {self.listener.vip}")
         return evaluated[having[0]]
@@ -241,11 +240,11 @@ class SeesAllUp:
 
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         drained = tuple(f"/{each}"
-                        for each in self.members if not evaluate(InService(), snapshot, each).truth)
+                        for each in self.members if not InService().evaluate(snapshot, each).truth)
         view = snapshot.value(node, HAPROXY)
         expected = tuple(each for each in view.down if each.endswith(drained)) \
             if isinstance(view, Balancer) else ()
-        return evaluate(Fact(HAPROXY, "down", desired=expected), snapshot, node)
+        return Fact(HAPROXY, "down", desired=expected).evaluate(snapshot, node)
 
     def __str__(self) -> str:
         return f"{HAPROXY}.down is empty"

@@ -21,7 +21,6 @@ from fournines.blueprint.predicate import (
     OnEvery,
     OnOthers,
     Predicate,
-    evaluate,
     unless_false,
 )
 from fournines.blueprint.requests import FileFacts, JsonValue, RemoveFile, Request, Run, WriteFile
@@ -69,7 +68,7 @@ class InPlace:
     desired: Mapping[str, str]
 
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        inner = evaluate(Fact(CONFIGURATIONS, self.program, desired=self.desired[node]), snapshot, node)
+        inner = Fact(CONFIGURATIONS, self.program, desired=self.desired[node]).evaluate(snapshot, node)
         if inner.truth is None:
             return inner
         what = "is already installed" if inner.truth else "is new"

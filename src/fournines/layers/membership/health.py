@@ -16,7 +16,6 @@ from fournines.blueprint.predicate import (
     OnExactly,
     Predicate,
     Test,
-    evaluate,
 )
 from fournines.blueprint.requests import FileFacts, Run
 from fournines.blueprint.resources import RESOURCES, Resources, Runs, promoted_on_one, runs_on_one
@@ -187,8 +186,8 @@ class Voting:
 
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         if node == self.arbitrator:
-            return evaluate(OnAny(self.members, arbitrator.VOTED), snapshot, node)
-        return evaluate(All((QUORATE, Online())), snapshot, node)
+            return OnAny(self.members, arbitrator.VOTED).evaluate(snapshot, node)
+        return All((QUORATE, Online())).evaluate(snapshot, node)
 
     def __str__(self) -> str:
         return f"it has quorum and is online; {self.arbitrator}: a member has its vote"

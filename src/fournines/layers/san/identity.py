@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from fournines.blueprint.predicate import Evaluation, OnAny, evaluate
+from fournines.blueprint.predicate import Evaluation, OnAny
 from fournines.blueprint.resources import Runs
 from fournines.blueprint.snapshot import Snapshot
 from fournines.blueprint.volumes import DISKS, SharedVolume
@@ -52,7 +52,7 @@ class OwnFileSystem:
         volume = self.volume
         values = {each: fact(volume, "").seen(snapshot, each) for each in self.nodes}
         seen = {each: value for each, value in values.items() if isinstance(value, Seen)}
-        managed = evaluate(OnAny(self.nodes, Runs(volume.mounted_id, self.nodes)), snapshot, node)
+        managed = OnAny(self.nodes, Runs(volume.mounted_id, self.nodes)).evaluate(snapshot, node)
         consulted = (*((each, f"{DISKS}.{volume.name}", str(value)) for each, value in values.items()),
                      *managed.consulted)
         if node not in seen:
