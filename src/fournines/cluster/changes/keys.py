@@ -99,6 +99,8 @@ NODES = (
            from_nodes=True))
 NODE_NAME = Impact(Kind.OPERATION, "another name before the first dot is another node",
                    "run fournines node remove for the former one", from_nodes=True)
+NODE_ADDRESS = Impact(Kind.OPERATION, "the other nodes would cut it off",
+                      "reinstall it, and run fournines node replace", from_nodes=True)
 _REJOIN = "take the node out of the file, run fournines node remove, reinstall it, and add it again"
 ROLES = (
     Impact(Kind.OPERATION, "its OSDs and their data would be cut off", _REJOIN,
