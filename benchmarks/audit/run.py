@@ -50,11 +50,11 @@ def large(directory: Path) -> Path:
 
 def many(directory: Path) -> int:
     """Copy the first example node's rendered files to many nodes, until the audit has 1,000 to read."""
-    from fournines.audit.formats import reader_of
+    from fournines.audit.formats import kind_of
 
     source = ROOT / "tests" / "golden" / "rendered" / "three-controllers" / "ctl1"
     paths = [path for path in sorted(source.rglob("*")) if path.is_file()
-             and reader_of(f"/{path.relative_to(source)}") is not None]
+             and kind_of(f"/{path.relative_to(source)}")]
     count = 0
     while count < 1000:
         node = directory / f"node{count // len(paths)}"
