@@ -67,8 +67,8 @@ CLIENTS = {
     "probe": lambda url, login, folder: cached_login({**login, "url": url}, folder / "token")[0],
     "removal": lambda url, login, _: host_records.log_in(**login, url=url)[0],
     "check": lambda url, login, folder: synthetic_check.log_in(
-        {"routes": {"vip": {"identity": url}}, "users": {"admin": login}, "tokens": folder, "timeout_s": 30},
-        "vip", "admin").text,
+        {"routes": {"vip": {"identity": url, "is_public": False}}, "users": {"admin": login},
+         "tokens": folder, "timeout_s": 30}, "vip", "admin").text,
     "drill": lambda url, login, _: asyncio.run(as_drill(url, login))}
 
 
@@ -86,8 +86,9 @@ def test_only_status_401_counts_as_a_refused_password(site, keystone, tmp_path, 
     keystone.status = status
     keystone.passwords = {"fournines": site.secret("api.fournines")} if exists else {}
     request = account.probe(site).requests["ctl1"]
-    settings = {**json.loads(request.env["FOURNINES_CHECK"]), "tokens": str(tmp_path),
-                "routes": {"member": {"identity": keystone.url, "origins": {"keystone": keystone.url}}}}
+    settings = {**json.loads(request.env["FOURNINES_CHECK"]), "tokens": str(tmp_path)}
+    settings["routes"]["member"]["identity"] = keystone.url
+    settings["routes"]["member"]["requests"]["keystone"]["origin"] = keystone.url
     done = subprocess.run([sys.executable, "-"], input=request.stdin, capture_output=True, text=True,
                           env={"FOURNINES_CHECK": json.dumps(settings)}, check=True)
     accepted = account.parse_accepted({"stdout": done.stdout})

@@ -17,6 +17,7 @@ from fournines.layers.api.services import SERVICES, chosen
 from fournines.layers.api.services.neutron import RPC_UNIT
 from fournines.layers.api.services.neutron import SERVICE as NEUTRON
 from fournines.layers.api.spec import ApiSpec
+from fournines.layers.api.synthetic_requests import parse_responses
 from fournines.layers.layer import Site
 
 from .sites import OTHERS, make_cluster, make_site, with_secret
@@ -220,6 +221,6 @@ def test_probe_output_is_parsed() -> None:
 @pytest.mark.parametrize("reply", [
     None, {}, {"stdout": ""}, {"stdout": "[]"}, {"stdout": '{"token": "x"}'}])
 def test_other_output_is_unreadable(reply: dict[str, str] | None) -> None:
-    for parse in (health.parse_records, health.parse_requests, health.parse_status):
+    for parse in (health.parse_records, parse_responses, health.parse_status):
         with pytest.raises(Unreadable):
             parse(reply)  # type: ignore[arg-type]

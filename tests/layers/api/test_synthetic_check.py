@@ -18,7 +18,8 @@ from fournines import api
 from fournines.blueprint.snapshot import Absent, Gone, Snapshot
 from fournines.engine.compile import Blueprint
 from fournines.engine.status import State, status
-from fournines.layers.api import health, records
+from fournines.layers.api import health, records, synthetic_requests
+from fournines.layers.api.synthetic_requests import ALL_SERVED, RESPONSES
 from fournines.report.cluster.tables import show_status
 
 EXAMPLES = Path(__file__).parents[3] / "examples"
@@ -68,18 +69,19 @@ def server():
 def poll(site, server, tmp_path):
     """Runs the script once. Every controller then has that result and a good health page."""
     def run(timeout_s=30.0, gone=()):
-        request = records.check_request(site, site.cluster.controllers[0])
+        request = synthetic_requests.request(site, site.cluster.controllers[0])
         settings = {**json.loads(request.env["FOURNINES_CHECK"]), "tokens": str(tmp_path),
                     "timeout_s": timeout_s}
         for name, route in settings["routes"].items():
             base = f"http://127.0.0.1:{server.server_port}/{name}"
-            route.update(identity=f"{base}/keystone/v3",
-                         origins={service: f"{base}/{service}" for service in route["origins"]})
+            route.update(identity=f"{base}/keystone/v3", vip="")
+            for service, asked in route["requests"].items():
+                asked["origin"] = f"{base}/{service}"
         done = subprocess.run([sys.executable, *request.argv[1:]], input=request.stdin, text=True, check=True,
                               capture_output=True, env={"FOURNINES_CHECK": json.dumps(settings)}, timeout=120)
         assert site.secret(records.DRILL_SECRET) not in done.stdout + done.stderr + request.describe()
         values = {probe.name: probe.parse({"stdout": done.stdout}) for probe in health.probes(site)
-                  if probe.name in (health.REQUESTS, health.AGENT_CHECK)}
+                  if probe.name in (RESPONSES, ALL_SERVED)}
         return status_of(site, values, gone)
 
     return run
@@ -164,7 +166,7 @@ def test_a_server_that_fails_is_unhealthy_and_does_not_hide_the_other_apis(poll,
 
 
 def test_a_probe_that_did_not_run_is_unknown(site):
-    state = replace(status_of(site, {health.REQUESTS: Absent("python3: not found")}), members=())
+    state = replace(status_of(site, {RESPONSES: Absent("python3: not found")}), members=())
     assert (state.state, state.serves) == (State.UNKNOWN, False)
     assert screen(state).startswith("demo is in an unknown state")
 
@@ -173,12 +175,12 @@ def test_a_probe_that_did_not_run_is_unknown(site):
 def test_every_api_is_checked_through_its_vip(example):
     opened = api.load(EXAMPLES / f"{example}.yaml")
     blueprint = opened.blueprint_with_placeholders()
-    (probe,) = (each for each in blueprint.probes if each.name == health.REQUESTS)
+    (probe,) = (each for each in blueprint.probes if each.name == RESPONSES)
     settings = json.loads(probe.requests[blueprint.nodes[0]].env["FOURNINES_CHECK"])
     apis = {each.name for each in records.chosen(opened.cluster) if each.port}
-    assert apis == set(settings["routes"]["vip"]["origins"])
-    assert apis <= {each.service for each in blueprint.invariants}
+    requests = settings["routes"]["vip"]["requests"]
+    assert apis <= requests.keys() <= {each.service for each in blueprint.invariants}
     host = records.settings.api_vip(opened.cluster).host
-    assert all(origin.startswith(f"{opened.cluster.tls.scheme}://{host}")
-               for origin in settings["routes"]["vip"]["origins"].values())
-    assert {each["user"] for each in settings["requests"].values()} == set(settings["users"])
+    assert all(each["origin"].startswith(f"{opened.cluster.tls.scheme}://{host}")
+               for each in requests.values())
+    assert {each["user"] for each in requests.values()} - {""} == set(settings["users"])

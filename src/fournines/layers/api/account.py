@@ -12,8 +12,9 @@ from fournines.blueprint.requests import JsonValue, Request
 from fournines.blueprint.snapshot import Absent, Probe
 from fournines.blueprint.steps import Gate, On, Step
 from fournines.findings import Severity
-from fournines.layers.api import health, records
+from fournines.layers.api import records, synthetic_requests
 from fournines.layers.api.services.keystone import SERVICE as KEYSTONE
+from fournines.layers.api.synthetic_requests import MEMBER, Get, Route
 from fournines.layers.layer import Site
 
 ACCEPTED = "api.own_password_accepted"
@@ -25,16 +26,17 @@ def probe(site: Site) -> Probe:
     """Whether each controller's Keystone lets Fournines's user log in."""
     own = records.own_login(site)
     users = {own.user: {"project": records.ADMIN_PROJECT, "password": own.password}}
-    requests = {KEYSTONE.name: {"path": KEYSTONE.synthetic_path, "headers": {}, "user": own.user}}
-    return Probe(ACCEPTED, {
-        node.name: records.check_of({records.MEMBER: {KEYSTONE.name: KEYSTONE.member_url(site, node)}},
-                                    requests, users) for node in site.cluster.controllers},
-        parse_accepted, costly=True)
+    requests = {}
+    for node in site.cluster.controllers:
+        origin = KEYSTONE.member_url(site, node)
+        route = Route(f"{origin}/v3", {KEYSTONE.name: Get(origin, KEYSTONE.synthetic_path, own.user)})
+        requests[node.name] = synthetic_requests.run({MEMBER: route}, users)
+    return Probe(ACCEPTED, requests, parse_accepted, costly=True)
 
 
 def parse_accepted(reply: JsonValue) -> bool | Absent:
     """Only status 401 says anything about the account."""
-    response = health.parse_requests(reply)[records.MEMBER][KEYSTONE.name]
+    response = synthetic_requests.parse_responses(reply)[MEMBER][KEYSTONE.name]
     if response.ok or response.reason.upper().endswith(": 401 UNAUTHORIZED"):
         return bool(response.ok)
     return Absent(response.reason)

@@ -1,4 +1,4 @@
-"""Probes and invariants for the APIs: health pages, schemas, Keystone's records and synthetic checks."""
+"""Probes and invariants for the APIs: health pages, units, schemas and Keystone's records."""
 
 from __future__ import annotations
 
@@ -10,23 +10,20 @@ from functools import partial
 from fournines.blueprint.contribution import Invariant, Members
 from fournines.blueprint.predicate import (
     All,
-    Answers,
     Either,
-    Evaluation,
     Fact,
     OnAny,
     OnEvery,
     Predicate,
 )
 from fournines.blueprint.requests import HttpGet, JsonValue, TcpConnect
-from fournines.blueprint.snapshot import Absent, Probe, Snapshot, Unreadable
+from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.unit_active import active
-from fournines.layers.api import active_passive, agent_check, records, settings
+from fournines.layers.api import active_passive, agent_check, records, settings, synthetic_requests
 from fournines.layers.api.services import chosen
 from fournines.layers.api.services.service import ApiService, Database, Frontend
 from fournines.layers.layer import Site
 
-AGENT_CHECK, REQUESTS = "api.served", "api.requests"
 _OK = 200
 _PAGE_S = 5.0   # all workers of a busy server may be occupied
 
@@ -60,50 +57,6 @@ class Records:
     """The enabled users of the default domain, and as ``user@domain`` the administrators of other domains."""
     metadefs: bool = False
     """Whether Glance has metadata definitions."""
-
-
-@dataclass(frozen=True, slots=True)
-class Response:
-    """The result of one synthetic check."""
-
-    ok: bool | None
-    """None if it could not be tried."""
-    reason: str
-    seconds: float
-
-
-@dataclass(frozen=True, slots=True)
-class Serves:
-    """The node's synthetic check of a service succeeded on that route."""
-
-    service: str
-    route: str
-
-    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        name = f"{self.route}.{self.service}"
-        seen = Fact(REQUESTS, name).seen(snapshot, node)
-        truth, reason = (seen.ok, seen.reason) if isinstance(seen, Response) else (None, str(seen))
-        because = reason or str(self)
-        return Evaluation(truth, f"{node}: {because}", ((node, f"{REQUESTS}.{name}", because),))
-
-    def __str__(self) -> str:
-        return f"{self.service} serves a request{' through the VIP' if self.route == records.VIP else ''}"
-
-
-@dataclass(frozen=True, slots=True)
-class ServesAny:
-    """The check succeeded on one of the nodes. Unlike ``OnAny``, it is false if all that could try it failed:
-    the VIP is the same for a node that is unreachable."""
-
-    nodes: tuple[str, ...]
-    part: Serves
-
-    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        on_any = OnAny(self.nodes, self.part).evaluate(snapshot, node)
-        return on_any if on_any.truth else OnEvery(self.nodes, self.part).evaluate(snapshot, node)
-
-    def __str__(self) -> str:
-        return str(self.part)
 
 
 def health_probe(service: ApiService) -> str:
@@ -150,22 +103,6 @@ def parse_records(reply: JsonValue, later: tuple[str, ...] = ()) -> Records:
         raise Unreadable(f"cannot parse Keystone's records: {problem}") from None
 
 
-def parse_requests(reply: JsonValue) -> dict[str, dict[str, Response]]:
-    """Parse the output of ``synthetic_check.py``, by route and service."""
-    try:
-        return {route: {service: Response(**result) for service, result in results.items()}
-                for route, results in json.loads(_stdout(reply)).items()}
-    except (ValueError, TypeError, AttributeError) as problem:
-        raise Unreadable(f"cannot parse the synthetic checks' results: {problem}") from None
-
-
-def _all_served(reply: JsonValue) -> bool | Absent:
-    """``Absent`` if any check failed, so that ``verify`` tries again before it gives a verdict."""
-    results = [each for route in parse_requests(reply).values() for each in route.values()]
-    failed = [each for each in results if each.ok is False] or [each for each in results if not each.ok]
-    return Absent("; ".join(each.reason for each in failed)) if failed else True
-
-
 def _stdout(reply: JsonValue) -> str:
     text = reply.get("stdout") if isinstance(reply, dict) else None
     return text if isinstance(text, str) else ""
@@ -187,12 +124,10 @@ def probes(site: Site) -> tuple[Probe, ...]:
                                               for node in nodes}, _is_open)
                  for service in chosen(site.cluster) for each in service.frontends)
     own = (probe for service in chosen(site.cluster) for probe in service.probes(site))
-    checks = {node.name: records.check_request(site, node) for node in nodes}
     return (*pages, *others, *frontends, *_frontend_pages(site), *own,
             Probe(records.FACTS, {node.name: facts for node in nodes},
                   partial(parse_records, later=site.release.later_revisions), costly=True),
-            Probe(AGENT_CHECK, checks, _all_served, costly=True),
-            Probe(REQUESTS, checks, parse_requests, costly=True))
+            *synthetic_requests.probes(site))
 
 
 def _frontend_pages(site: Site) -> Iterator[Probe]:
@@ -235,10 +170,10 @@ def members(site: Site) -> tuple[Members, ...]:
     """One server of each service is enough. Active-passive has no redundant servers."""
     if settings.is_active_passive(site.cluster):
         return ()
-    checked = {service.name for service in records.checked(site)}
+    works = {service.name: synthetic_requests.Serves(service.name, synthetic_requests.MEMBER)
+             for service in synthetic_requests.checked(site)}
     return tuple(Members(service.name, ready(service, service.unit), site.controllers, needs=1,
-                         works=Serves(service.name, records.MEMBER) if service.name in checked else None)
-                 for service in chosen(site.cluster))
+                         works=works.get(service.name)) for service in chosen(site.cluster))
 
 
 def invariants(site: Site) -> tuple[Invariant, ...]:
@@ -247,10 +182,7 @@ def invariants(site: Site) -> tuple[Invariant, ...]:
         *(active_passive.invariants(site) if settings.is_active_passive(site.cluster) else
           (agent_check.invariant(site),)),
         *(item for service in chosen(site.cluster) for item in _of_service(site, service)),
-        *(Invariant(str(serves), ServesAny(site.controllers, serves),
-                    f"see journalctl -u {service.unit} on the controllers, and fournines status",
-                    service=service.name)
-          for service in records.checked(site) for serves in (Serves(service.name, records.VIP),)),
+        *synthetic_requests.invariants(site),
         Invariant("Keystone's endpoints lead to the VIP", OnAny(site.controllers, records.bootstrapped(site)),
                   "fournines apply"),
         Invariant("service accounts and catalog are complete",
@@ -258,9 +190,6 @@ def invariants(site: Site) -> tuple[Invariant, ...]:
                         Either((records.complete(site), records.complete(site, hardened=False),
                                 records.complete(site, former=True)))),
                   "fournines apply"),
-        Invariant("every API on every controller passes its synthetic check",
-                  OnEvery(site.controllers, Answers(AGENT_CHECK)),
-                  "see the journal of the named service on that node"),
     )
 
 

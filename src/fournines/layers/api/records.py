@@ -20,7 +20,6 @@ from fournines.layers.api.services import chosen
 from fournines.layers.api.services.keystone import SERVICE as KEYSTONE
 from fournines.layers.api.services.service import AgentUser, ApiService, Domain
 from fournines.layers.layer import Site
-from fournines.layers.shipped_library import script
 
 SCRIPT = "/usr/lib/fournines/identity_records.py"
 FACTS = "api.records"
@@ -30,10 +29,6 @@ OWN_USER, OWN_SECRET = "fournines", "api.fournines"
 DRILL_USER, DRILL_PROJECT, DRILL_SECRET = "drills", "drills", "api.drills"
 """The unprivileged user of drills, ``verify`` and synthetic checks."""
 INTERFACES = ("admin", "internal", "public")
-VIP, MEMBER = "vip", "member"
-"""The routes of the synthetic checks."""
-_CHECK = script("api", "synthetic_check.py").content.decode()
-_RESPONSE_S = 15.0
 # With Keystone's [security_compliance], anyone could otherwise lock a service out by sending wrong passwords.
 _EXEMPTIONS = ("ignore_change_password_upon_first_use", "ignore_lockout_failure_attempts",
                "ignore_password_expiry", "ignore_user_inactivity")
@@ -89,37 +84,6 @@ def apply_request(site: Site, node: Node) -> Run:
                "admin": {"user": own.user, "project": ADMIN_PROJECT, "password": own.password},
                "successors": _successors(site), "retired": _retired(site)}
     return Run((*NODE_PYTHON, SCRIPT, "apply"), stdin=json.dumps(desired), timeout_s=300.0)
-
-
-def check_request(site: Site, node: Node) -> Run:
-    """Run the synthetic checks once from this node: through the VIP, and against its own APIs if it has any.
-    """
-    services, host = checked(site), settings.internal_host(site)
-    origins = {VIP: {each.name: each.origin(site.cluster, host) for each in services}}
-    if not settings.is_active_passive(site.cluster):
-        origins[MEMBER] = {each.name: each.member_url(site, node) for each in services}
-    users: dict[str, object] = {DRILL_USER: {"project": DRILL_PROJECT, "password": site.secret(DRILL_SECRET)}}
-    if any(each.admin_check for each in services):
-        users[ADMIN] = privileged_login(site)
-    return check_of(origins, {
-        each.name: {"path": each.admin_check or each.synthetic_path, "headers": dict(each.headers),
-                    "user": ADMIN if each.admin_check else DRILL_USER} for each in services}, users)
-
-
-def check_of(origins: Mapping[str, Mapping[str, str]], requests: Mapping[str, object],
-             users: Mapping[str, object]) -> Run:
-    """Run ``node/synthetic_check.py``, which describes the arguments."""
-    asked = {
-        "routes": {route: {"identity": f"{each[KEYSTONE.name]}/v3", "origins": each}
-                   for route, each in origins.items()},
-        "requests": requests, "users": users, "tokens": "/run/fournines", "timeout_s": _RESPONSE_S}
-    return Run((*NODE_PYTHON, "-"), stdin=_CHECK, env={"FOURNINES_CHECK": json.dumps(asked)},
-               timeout_s=4 * _RESPONSE_S)   # a login and a request, after a first attempt that failed early
-
-
-def checked(site: Site) -> tuple[ApiService, ...]:
-    """The services that have a synthetic check."""
-    return tuple(service for service in chosen(site.cluster) if service.synthetic_path or service.admin_check)
 
 
 def check_urls(site: Site, node: Node) -> dict[str, str]:

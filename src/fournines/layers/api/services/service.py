@@ -106,7 +106,7 @@ class Frontend:
     client_path: str = ""
     """The name under which drills GET ``check_path`` through the VIP. Empty if they do not."""
     page: str = ""
-    """A page that users need and only ``verify`` requests, because the server forks for each request."""
+    """A page that users need. Health checks do not request it, because the server forks for each request."""
 
 
 @dataclass(frozen=True, slots=True)
