@@ -250,6 +250,24 @@ class OnAny:
 
 
 @dataclass(frozen=True, slots=True)
+class OnAnyIncluded:
+    """Like ``OnAny``, but leaves out skipped nodes as ``OnEvery`` does. It holds if none is left, so that a
+    run which skips every compute does not wait for them."""
+
+    nodes: tuple[str, ...]
+    part: Predicate
+
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
+        included = [each for each in self.nodes if not isinstance(snapshot.gone.get(each), Skipped)]
+        if not included:
+            return Evaluation(True, "no such node is included")
+        return _any([self.part.evaluate(snapshot, each) for each in included])
+
+    def __str__(self) -> str:
+        return f"on any of {name_list(self.nodes)}: {self.part}"
+
+
+@dataclass(frozen=True, slots=True)
 class OnOthers:
     """Holds on each of ``nodes`` except the evaluated one. The precondition of a rolling restart."""
 

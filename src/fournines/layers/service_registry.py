@@ -1,6 +1,7 @@
-"""The lists in which Nova, Cinder and Neutron record their daemons, and a predicate over them.
+"""The lists in which Nova, Cinder and Neutron record their daemons, and predicates over them.
 
-The api layer reads each list on the controllers. Its value is the set of ``program host`` that are up.
+The api layer reads each list on the controllers. Its value is the set of ``program host`` that are up, and of
+``disabled program host`` for those that are disabled.
 """
 
 from __future__ import annotations
@@ -15,6 +16,16 @@ USAGE = "api.hypervisor usage"
 USAGE_FIELDS = ("hypervisor_hostname", "state", "status", "memory_mb", "memory_mb_used", "vcpus",
                 "vcpus_used")
 HYPERVISORS, NETWORK_AGENTS = "api.hypervisors", "api.network_agents"
+DISABLED = "disabled"
+
+
+def _is_listed(snapshot: Snapshot, controllers: tuple[str, ...], probe: str, entry: str) -> Evaluation:
+    """Whether any controller's list has the entry. Unknown, with the reason, if none could read it."""
+    answers = [snapshot.value(each, probe) for each in controllers]
+    lists = [answer for answer in answers if isinstance(answer, frozenset)]
+    if not lists:
+        return Evaluation(None, f"{probe}: {answers[0]}")
+    return Evaluation(any(entry in each for each in lists), "")
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,12 +37,29 @@ class Registered:
     program: str
 
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        answers = {each: snapshot.value(each, self.probe) for each in self.controllers}
-        lists = [answer for answer in answers.values() if isinstance(answer, frozenset)]
-        if not lists:
-            return Evaluation(None, f"{self.probe}: {next(iter(answers.values()))}")
-        is_up = any(f"{self.program} {node}" in each for each in lists)
-        return Evaluation(is_up, f"{node}: {self.program} is {'' if is_up else 'not '}registered as up")
+        up = _is_listed(snapshot, self.controllers, self.probe, f"{self.program} {node}")
+        if up.truth is None:
+            return up
+        return Evaluation(up.truth, f"{node}: {self.program} is {'' if up.truth else 'not '}registered as up")
 
     def __str__(self) -> str:
         return f"{self.program} is registered as up"
+
+
+@dataclass(frozen=True, slots=True)
+class Enabled:
+    """The service does not list ``program`` as disabled on the node."""
+
+    controllers: tuple[str, ...]
+    probe: str
+    program: str
+
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
+        disabled = _is_listed(snapshot, self.controllers, self.probe, f"{DISABLED} {self.program} {node}")
+        if disabled.truth is None:
+            return disabled
+        state = DISABLED if disabled.truth else "enabled"
+        return Evaluation(not disabled.truth, f"{node}: {self.program} is {state}")
+
+    def __str__(self) -> str:
+        return f"{self.program} is enabled"

@@ -18,6 +18,7 @@ from fournines.layers.api import (
     agent_check,
     cloud,
     credential_keys,
+    daemon_outages,
     health,
     housekeeping,
     ports,
@@ -98,8 +99,8 @@ def _contribute(site: Site) -> Contribution:
         steps=(stray_keys.step(site), *procedures.steps(site), *cloud.steps(site)),
         probes=(*health.probes(site), *cloud.probes(site), stray_keys.probe(site),
                 credential_keys.probe(site), account.probe(site), *upload_room.probes(site)),
-        invariants=(*health.invariants(site), *cloud.invariants(site), stray_keys.invariant(site),
-                    account.invariant(site), *upload_room.invariants(site)),
+        invariants=(*health.invariants(site), *daemon_outages.invariants(site), *cloud.invariants(site),
+                    stray_keys.invariant(site), account.invariant(site), *upload_room.invariants(site)),
         checks=(credential_keys.check(site),),
         members=health.members(site))
 

@@ -23,7 +23,7 @@ from fournines.layers.api import records, settings
 from fournines.layers.api.services import chosen, keystone, neutron, nova
 from fournines.layers.api.services.service import ApiService, Registry
 from fournines.layers.layer import Site
-from fournines.layers.service_registry import USAGE, USAGE_FIELDS, Registered
+from fournines.layers.service_registry import DISABLED, USAGE, USAGE_FIELDS, Registered
 from fournines.layers.shipped_library import script
 
 SCRIPT = "/usr/lib/fournines/cloud_records.py"
@@ -70,12 +70,19 @@ def rows(reply: JsonValue) -> list[list[Any]]:
 
 
 def parse_registry(key: str, reply: JsonValue) -> frozenset[str]:
-    """``program host`` of each daemon that is up, without the host's domain. One of Cinder's back ends is
-    also listed as ``program@backend host``."""
-    daemons = ((program or key.removesuffix("s"), *str(host).partition("@"))
-               for program, host, state in rows(reply) if state in ("up", True))
-    return frozenset(f"{name} {host.partition('.')[0]}" for program, host, at, backend in daemons
-                     for name in (program, program + at + backend))
+    """The entries that ``service_registry`` describes, without the hosts' domains. One of Cinder's back ends
+    is listed both as ``program`` and as ``program@backend``."""
+    entries = set()
+    for program, location, state, *status in rows(reply):
+        program = program or key.removesuffix("s")
+        host, at, backend = str(location).partition("@")
+        for name in (program, program + at + backend):
+            entry = f"{name} {host.partition('.')[0]}"
+            if state in ("up", True):
+                entries.add(entry)
+            if status == [DISABLED]:
+                entries.add(f"{DISABLED} {entry}")
+    return frozenset(entries)
 
 
 def _describe(cidr: str, gateway: str | None, pools: list[dict[str, str]], dhcp: bool = False) -> str:

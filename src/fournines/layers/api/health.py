@@ -134,7 +134,7 @@ def _frontend_pages(site: Site) -> Iterator[Probe]:
     for service in chosen(site.cluster):
         for frontend in service.frontends:
             if frontend.wsgi or frontend.page:
-                port_and_path = f"{frontend.port}{frontend.page or frontend.check_path}"
+                port_and_path = f"{frontend.port}{frontend.request_path}"
                 requests = {node.name: HttpGet(f"http://{node.management}:{port_and_path}", _PAGE_S)
                             for node in site.cluster.controllers}
                 yield Probe(_page_probe(frontend), requests, parse_status, costly=bool(frontend.page))

@@ -71,7 +71,7 @@ def _frontends(site: Site) -> Iterator[tuple[str, Frontend]]:
     proxies fork for every one."""
     for service in chosen(site.cluster):
         for frontend in service.frontends:
-            if frontend.page or frontend.check_path:
+            if frontend.request_path:
                 yield PUBLIC if frontend.public and site.cluster.public_vip else VIP, frontend
 
 
@@ -90,7 +90,7 @@ def _through_vip(site: Site, route: str) -> dict[str, Get]:
     for clients_route, frontend in _frontends(site):
         if clients_route == route:
             origin = f"{cluster.tls.scheme}://{host}:{frontend.port}"
-            requests[frontend.name] = Get(origin, frontend.page or frontend.check_path)
+            requests[frontend.name] = Get(origin, frontend.request_path)
     return requests
 
 

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from fournines.blueprint.contribution import Invariant, Members
-from fournines.blueprint.predicate import All, Answers, Fact, OnEvery, Predicate
+from fournines.blueprint.drained import UnlessDrained
+from fournines.blueprint.predicate import All, Answers, Fact, OnAnyIncluded, OnEvery, Predicate
 from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.unit_active import active
+from fournines.findings import Severity
 from fournines.layers import service_registry
 from fournines.layers.compute import migration
 from fournines.layers.layer import Site
@@ -46,9 +48,15 @@ def metadata_agent_alive(site: Site) -> Predicate:
                                        "neutron-ovn-metadata-agent")
 
 
+def _enabled(site: Site) -> Predicate:
+    return service_registry.Enabled(site.controllers, service_registry.HYPERVISORS, "hypervisor")
+
+
 def members(site: Site, nodes: tuple[str, ...]) -> Members:
-    """One compute is enough to start new instances. Nova schedules only to those whose heartbeats arrive."""
-    return Members("computes", All((LIBVIRT_ANSWERS, Fact(NOVA))), nodes, needs=1, works=hypervisor_up(site))
+    """One compute is enough to start new instances. Nova schedules only to those that are enabled and whose
+    heartbeats arrive."""
+    return Members("computes", All((LIBVIRT_ANSWERS, Fact(NOVA))), nodes, needs=1,
+                   works=All((hypervisor_up(site), _enabled(site))))
 
 
 def invariants(site: Site, nodes: tuple[str, ...]) -> tuple[Invariant, ...]:
@@ -57,10 +65,21 @@ def invariants(site: Site, nodes: tuple[str, ...]) -> tuple[Invariant, ...]:
         return Invariant(name, OnEvery(nodes, All(holds)),
                          f"read journalctl -u {unit} on that node, then run fournines apply")
 
+    serves_metadata = (Fact(METADATA), metadata_agent_alive(site))
+    takes_instances = All((LIBVIRT_ANSWERS, Fact(NOVA), hypervisor_up(site), _enabled(site)))
+    enable = "run openstack compute service set --enable NODE nova-compute"
     return (
         on_computes("libvirt answers on every compute", LIBVIRT_UNIT, LIBVIRT_ANSWERS),
         on_computes("every compute is up in Nova", NOVA_UNIT, Fact(NOVA), hypervisor_up(site)),
-        on_computes("every compute serves metadata", METADATA_UNIT, Fact(METADATA),
-                    metadata_agent_alive(site)),
+        on_computes("every compute serves metadata", METADATA_UNIT, *serves_metadata),
         on_computes("every compute accepts migrations", migration.UNIT, Fact(SSH)),
+        Invariant("every compute is enabled in Nova", OnEvery(nodes, UnlessDrained(_enabled(site))),
+                  f"openstack compute service list --long has the reason. To end it, {enable}",
+                  Severity.WARNING),
+        Invariant("at least one compute takes new instances", OnAnyIncluded(nodes, takes_instances),
+                  f"read journalctl -u {NOVA_UNIT} on the computes. For a disabled one, {enable}",
+                  needs_all=True, service="nova"),
+        Invariant("at least one compute serves metadata", OnAnyIncluded(nodes, All(serves_metadata)),
+                  f"read journalctl -u {METADATA_UNIT} on the computes, then run fournines apply",
+                  service="nova-metadata"),
     )

@@ -8,7 +8,7 @@ from fournines.artifacts import ini, systemd
 from fournines.blueprint.contribution import BrokerAccount, Invariant
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.operation import Work
-from fournines.blueprint.predicate import Fact, OnEvery
+from fournines.blueprint.predicate import Fact, OnAnyIncluded, OnEvery
 from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Gate, Service
 from fournines.blueprint.unit_active import active
@@ -71,5 +71,9 @@ def probes(cluster: Cluster, nodes: tuple[str, ...]) -> tuple[Probe, ...]:
 
 def invariants(cluster: Cluster, nodes: tuple[str, ...]) -> tuple[Invariant, ...]:
     """No other agent measures the instances of a compute."""
+    if not _is_desired(cluster):
+        return ()
     return (Invariant("Ceilometer's agent runs on every compute", OnEvery(nodes, Fact(_RUNS)),
-                      f"see journalctl -u {UNIT} on that node"),) * _is_desired(cluster)
+                      f"see journalctl -u {UNIT} on that node"),
+            Invariant("Ceilometer's agent runs on at least one compute", OnAnyIncluded(nodes, Fact(_RUNS)),
+                      f"see journalctl -u {UNIT} on the computes", service="ceilometer"))

@@ -8,11 +8,22 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from fournines.blueprint.contribution import Invariant, Members, Singleton
-from fournines.blueprint.predicate import Agree, All, Fact, OnAny, OnEvery, OnExactly, Predicate, Test
+from fournines.blueprint.predicate import (
+    Agree,
+    All,
+    Answers,
+    Fact,
+    OnAny,
+    OnAnyIncluded,
+    OnEvery,
+    OnExactly,
+    Predicate,
+    Test,
+)
 from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.unit_active import active
-from fournines.cluster.topology import GATEWAY, Cluster
+from fournines.cluster.topology import COMPUTE, GATEWAY, Cluster
 from fournines.layers import backends
 from fournines.layers.layer import Site
 from fournines.layers.ovn import chassis
@@ -177,10 +188,12 @@ def members(site: Site) -> tuple[Members, ...]:
 def invariants(site: Site) -> tuple[Invariant, ...]:
     """What ``verify`` checks."""
     nodes = raft_nodes(site.cluster)
+    computes = tuple(node.name for node in site.cluster.with_role(COMPUTE))
     return (
         *(item for each in DATABASES for item in _of_database(each, nodes)),
         # Without it the databases accept changes, but no new port or router gets any flows.
-        Invariant("an ovn-northd is active", OnAny(nodes, Fact(NORTHD, desired="Status: active")),
+        Invariant("an ovn-northd is active",
+                  OnAny(nodes, All((Answers(NORTHD), Fact(NORTHD, desired="Status: active")))),
                   _journal(NORTHD_UNIT), service="ovn-northd"),
         Invariant("ovn-northd is active on one node and on standby on the others",
                   All((OnEvery(nodes, NORTHD_RUNS),
@@ -191,6 +204,10 @@ def invariants(site: Site) -> tuple[Invariant, ...]:
                   _journal(chassis.SETUP_UNIT)),
         Invariant("every chassis is connected to the OVN southbound database",
                   OnEvery(chassis_nodes(site.cluster), CONNECTED), _journal(chassis.CONTROLLER_UNIT)),
+        # Nova still schedules to a compute whose ovn-controller is gone, but no new port comes up there.
+        *([Invariant("at least one compute is connected to the OVN southbound database",
+                     OnAnyIncluded(computes, All((Answers(SWITCH), Answers(CONTROLLER), CONNECTED))),
+                     _journal(chassis.CONTROLLER_UNIT), service="ovn-controller")] if computes else []),
     )
 
 

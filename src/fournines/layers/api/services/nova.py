@@ -188,6 +188,6 @@ SERVICE = ApiService(
                  programs=("nova-conductor", "nova-scheduler"), headers=_MICROVERSION),
         # Unlike the list of services, it has only computes that are mapped to a cell.
         Registry(service_registry.HYPERVISORS, "/v2.1/os-hypervisors", "hypervisors",
-                 ("", "hypervisor_hostname", "state"), headers=_MICROVERSION)),
+                 ("", "hypervisor_hostname", "state", "status"), headers=_MICROVERSION)),
     pins_rpc=(UNIT, CONDUCTOR_UNIT, SCHEDULER_UNIT),
     resources=(work.SERVER,), jobs=("server",), work=nova_work.WORK)

@@ -108,6 +108,11 @@ class Frontend:
     page: str = ""
     """A page that users need. Health checks do not request it, because the server forks for each request."""
 
+    @property
+    def request_path(self) -> str:
+        """What ``status`` GETs through the VIP. Empty if there is nothing to request."""
+        return self.page or self.check_path
+
 
 @dataclass(frozen=True, slots=True)
 class Registry:
@@ -118,9 +123,12 @@ class Registry:
     key: str
     """The key of the list in the response."""
     fields: tuple[str, ...]
-    """The fields with an item's program (empty if it has none), host and state."""
+    """The fields with an item's program (empty if it has none), host and state. A fourth may say whether
+    it is ``disabled``."""
     programs: tuple[str, ...] = ()
-    """The programs that must be up on every controller."""
+    """The programs that must be up on every controller. Each is named as its unit, with any ``@backend``."""
+    can_be_disabled: tuple[str, ...] = ()
+    """Those of them that get no new work while they are disabled, without the back end."""
     headers: Mapping[str, str] = field(default_factory=dict, hash=False)
 
 
@@ -172,6 +180,9 @@ class ApiService:
     """Its online data migrations, which run after every server has been upgraded."""
     companions: tuple[str, ...] = ()
     """Its other systemd units."""
+    background: tuple[str, ...] = ()
+    """Those of them without which clients are still served. The loss of any other on all controllers is an
+    outage."""
     directories: tuple[NodeDirectory, ...] = ()
     keys: Callable[[Site], tuple[NodeFile, ...]] = lambda site: ()
     """Files that the service re-reads without a restart."""
@@ -290,6 +301,12 @@ class ApiService:
     def daemons(self) -> tuple[str, ...]:
         """Its units that serve no API, and so have no health page."""
         return self.companions if self.port else self.units
+
+    @property
+    def needed_daemons(self) -> tuple[str, ...]:
+        """The ``daemons`` without which it has an outage. A frontend is a service of its own for clients."""
+        spared = {*self.background, *(each.unit for each in self.frontends if each.request_path)}
+        return tuple(unit for unit in self.daemons if unit not in spared)
 
     @property
     def sql_account(self) -> SqlAccount:

@@ -98,7 +98,8 @@ def _expirer(site: Site) -> ini.Document:
 
 SERVICE = ApiService(
     name="swift", unit=UNIT, agent="", port=PORT, config=CONFIG, files=files, on_demand=True,
-    companions=(EXPIRER_UNIT,), needs_layers=("swift", "cache"), uses_broker=False,
+    companions=(EXPIRER_UNIT,), background=(EXPIRER_UNIT,), needs_layers=("swift", "cache"),
+    uses_broker=False,
     endpoint=Endpoint("object-store", "OpenStack Object Storage", "/v1/AUTH_%(project_id)s"),
     identity_secret=IDENTITY_SECRET, synthetic_path=_CONTAINERS, listing=_CONTAINERS,
     has_upgrade_check=False,

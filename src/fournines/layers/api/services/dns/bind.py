@@ -11,7 +11,7 @@ from fournines.artifacts.document import notice
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.ports import Port, Source
-from fournines.blueprint.predicate import Fact, OnEvery
+from fournines.blueprint.predicate import Fact, OnAny, OnEvery
 from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe
 from fournines.cluster.topology import Cluster, Node
@@ -94,5 +94,8 @@ def probes(site: Site) -> tuple[Probe, ...]:
 
 def invariants(site: Site) -> tuple[Invariant, ...]:
     """A server without the catalog zone has no other zone either."""
+    journal = f"read journalctl -u {UNIT} -u designate-mdns.service"
     return (Invariant("every name server has the catalog zone", OnEvery(site.controllers, Fact(PROBE)),
-                      f"read journalctl -u {UNIT} -u designate-mdns.service on that node"),)
+                      f"{journal} on that node"),
+            Invariant("at least one name server has the catalog zone", OnAny(site.controllers, Fact(PROBE)),
+                      f"{journal} on the controllers", service="designate"))

@@ -125,6 +125,7 @@ def _with_name_server(service: ApiService, cluster: Cluster) -> ApiService:
 SERVICE = ApiService(
     name="designate", on_demand=True, unit=UNIT, agent="", port=PORT, config=CONFIG, files=files,
     wsgi=DESIGNATE_WSGI, companions=(*(f"designate-{daemon}.service" for daemon in _DAEMONS), bind.UNIT),
+    background=("designate-producer.service",),
     needs_layers=("etcd", "messaging"), client_certificate=True, adapt=_with_name_server,
     databases=(Database("designate",
                         (Run(("designate-manage", "database", "sync"), user="designate", timeout_s=600.0),),

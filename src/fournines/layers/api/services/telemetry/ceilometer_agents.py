@@ -94,15 +94,19 @@ def _probes(site: Site) -> tuple[Probe, ...]:
 
 def _invariants(site: Site) -> tuple[Invariant, ...]:
     """Members have random names, so they can only be counted."""
+    remedy = f"restart {CENTRAL_UNIT} on the controllers"
     return (Invariant("every Ceilometer central agent is in the polling group",
                       OnAny(site.controllers, Fact(POLLERS, test=Test.GE, desired=len(site.controllers))),
-                      f"restart {CENTRAL_UNIT} on the controllers"),)
+                      remedy),
+            Invariant("at least one Ceilometer central agent is in the polling group",
+                      OnAny(site.controllers, Fact(POLLERS, test=Test.GE, desired=1)), remedy,
+                      service="ceilometer"))
 
 
 # Its user lists every project's resources, and Gnocchi derives the IDs of some resources from that user's.
 SERVICE = ApiService(
     name="ceilometer", on_demand=True, unit=UNIT, agent="", config=CONFIG, files=files,
-    companions=(CENTRAL_UNIT, WATCHDOG_UNIT), probes=_probes, invariants=_invariants,
-    needs_layers=("etcd", "messaging"), needs_services=("gnocchi",),
+    companions=(CENTRAL_UNIT, WATCHDOG_UNIT), background=(WATCHDOG_UNIT,), probes=_probes,
+    invariants=_invariants, needs_layers=("etcd", "messaging"), needs_services=("gnocchi",),
     agent_user=AgentUser(oslo.COMPUTE_AGENT_USER, ("reader",)),
     identity_secret=IDENTITY_SECRET, keeps_user=True, administrator=True, client_certificate=True)

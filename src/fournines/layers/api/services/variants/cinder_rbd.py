@@ -31,7 +31,8 @@ _GRACE_S = 300
 # glibc otherwise keeps freed buffers in up to eight arenas for each core, which add up to gigabytes.
 _FEW_ARENAS = "MALLOC_ARENA_MAX=2"
 _REGISTRY = Registry("api.cinder_services", "/v3/{project}/os-services", "services",
-                     ("binary", "host", "state"), programs=("cinder-scheduler", "cinder-volume"))
+                     ("binary", "host", "state", "status"), programs=("cinder-scheduler", "cinder-volume"),
+                     can_be_disabled=("cinder-volume", "cinder-backup"))
 
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
@@ -142,7 +143,7 @@ def _invariants(site: Site) -> Iterator[Invariant]:
         listed = f"cinder-volume {cinder_backends.shared_host(site.cluster, name)}"
         yield Invariant(f"Cinder lists the back end {name} as up",
                         OnAny(site.controllers, Fact(_REGISTRY.probe, test=Test.HAS, desired=listed)),
-                        f"read journalctl -u {SINGLE_UNIT} on the controllers")
+                        f"read journalctl -u {SINGLE_UNIT} on the controllers", service="cinder")
 
 
 SERVICE = replace(

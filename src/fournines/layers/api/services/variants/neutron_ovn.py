@@ -119,5 +119,6 @@ def _ml2(site: Site) -> ini.Document:
 SERVICE = replace(
     neutron.SERVICE.on_layer("ovn"), needs_layers=("ovn",), agent="", files=files, administrator=True,
     companions=(PERIODIC_UNIT, MAINTENANCE_UNIT), client_certificate=True, work=others.NEUTRON_OVN,
+    background=(PERIODIC_UNIT, MAINTENANCE_UNIT),
     registries=(Registry(service_registry.NETWORK_AGENTS, "/v2.0/agents", "agents",
                          ("binary", "host", "alive")),))
