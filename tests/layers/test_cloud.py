@@ -169,6 +169,10 @@ def test_an_etcd_member_without_a_leader_is_not_healthy():
                                                                                              False)
 
 
+def test_nova_fails_a_listing_instead_of_leaving_out_a_cell(blueprint):
+    assert options(blueprint, "ctl1", nova.CONFIG)["api", "list_records_by_skipping_down_cells"] == "false"
+
+
 def test_a_daemon_counts_only_if_its_service_lists_it_as_up():
     rows = [["cinder-volume", "ctl1@ceph", "up"], ["cinder-volume", "ctl2@ceph", "down"]]
     listed = cloud.parse_registry("services", {"stdout": json.dumps({"rows": rows})})

@@ -99,6 +99,8 @@ def _config(site: Site, node: Node) -> ini.Document:
             "allow_resize_to_same_host": True,
             **messaging["DEFAULT"],
         },
+        # Nova would otherwise answer 200 without the servers of a cell whose database fails.
+        "api": {"list_records_by_skipping_down_cells": False},
         "cache": settings.cache(site),
         "conductor": {"workers": workers},
         **SERVICE.database_sections(site),
