@@ -18,8 +18,8 @@ EXTRA_PACKAGES := $(if $(filter-out python-packages,$(TESTING)),tests) $(if $(fi
 # Succeeds where lab tests can run. Otherwise it prints the reason.
 HAVE_LAB := { grep -qsx ID=debian /etc/os-release || ! echo "no lab here: this is not Debian"; } && $(BIN)/fournines lab check
 
-.PHONY: help demo demo-cloud demo-active-passive tempest client test test-long unit lab-image check golden \
-	reference bench-plan packages test-packages python-packages lock clean
+.PHONY: help demo demo-cloud demo-active-passive tempest client test test-long unit lab-image upstream-images \
+	check golden reference bench-plan packages test-packages python-packages lock clean
 
 help:
 	@echo "make demo        build examples/three-controllers.yaml in a lab, power off the VIP holder, report"
@@ -54,7 +54,7 @@ client: $(CLIENT_STAMP)
 
 # One lab at a time: on two cores, a second one makes health checks time out.
 test: python-packages
-	$(MAKE) --jobs 2 --assume-old=packages unit lab-image
+	$(MAKE) --jobs 2 --assume-old=packages unit upstream-images lab-image
 	@if $(HAVE_LAB); then $(BIN)/pytest -m "lab and not long" --durations 10; \
 	else echo "skipped: all tests in tests/lab"; fi
 
@@ -67,6 +67,10 @@ unit: check
 # Uses the CPU time that the unit tests leave.
 lab-image: $(DEV_STAMP)
 	@if $(HAVE_LAB); then nice -n 19 $(BIN)/fournines lab image examples/three-controllers.yaml; fi
+
+# For tests/upstream, which run last and would otherwise wait for them.
+upstream-images: $(DEV_STAMP)
+	PYTHONPATH=tests nice -n 19 $(BIN)/python -m upstream.images
 
 check: $(DEV_STAMP)
 	$(BIN)/ruff check --no-cache .

@@ -1,0 +1,48 @@
+"""Tests of our code against each locked release: its real wheels, and its real tables in a real MariaDB.
+
+A test that takes the fixture ``sandbox`` runs once for each release that has a lock. It gets a fresh
+``Sandbox``, which starts in about a second and is dropped afterwards:
+
+    def test_a_service_is_found(sandbox):
+        sandbox.insert("cinder.services", host="ctl1", deleted=0)
+        assert sandbox.sql("SELECT host FROM cinder.services") == [("ctl1",)]
+        sandbox.run("cinder-manage", "db", "version", user="cinder")
+        sandbox.python("from fournines.layers.api.node import cinder_work; cinder_work.Cinder()")
+
+* ``python`` runs the release's Python, and ``run`` any program, such as ``nova-manage`` or ``mariadb``. Our
+  source is in /source/fournines. The system's /usr/bin/python3 has PyMySQL, as on a controller.
+* Each service's usual configuration file leads to its databases, and to oslo.messaging's ``fake`` driver.
+  Nova has cell0 and cell1. No daemon of OpenStack runs, unless the test starts it with ``command``.
+* Code in the test's own process reaches MariaDB as root through ``connect``, or at ``path(SOCKET)``.
+
+The first run builds the files, which takes a few minutes; see images.py. It needs root on Debian.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from upstream import images
+from upstream.sandbox import Sandbox, started
+
+
+@pytest.fixture(scope="session", params=images.LOCKED)
+def locked(request: pytest.FixtureRequest) -> str:
+    """The name of a release."""
+    return str(request.param)
+
+
+@pytest.fixture(scope="session")
+def layers(locked: str) -> tuple[Path, Path]:
+    if obstacle := images.obstacle():
+        pytest.skip(obstacle)
+    return images.layers_of(images.LOCKED[locked])
+
+
+@pytest.fixture
+def sandbox(locked: str, layers: tuple[Path, Path]) -> Iterator[Sandbox]:
+    with started(images.LOCKED[locked].release, layers) as running:
+        yield running
