@@ -13,6 +13,8 @@ from fournines.blueprint.files import NodeFile
 from fournines.blueprint.requests import NODE_PYTHON, Request, Run, WriteFile
 
 PLACE = "/usr/lib/fournines/python"
+UNIT_STATUS = f"{PLACE}/fournines/layers/node/unit_status.py"
+"""The daemons that import this module restart when it changes."""
 _SENT = "/run/fournines-scripts"
 
 

@@ -16,6 +16,7 @@ from fournines.layers.api import agent_check as rendered
 from fournines.layers.api.node import errands as check_script
 from fournines.layers.api.node.errands import Account, Server, ServiceCheck, Settings, Store
 from fournines.layers.layer import Site
+from fournines.layers.node.unit_status import UnitStatus
 
 TOKEN = {"token": {"user": {"id": "u1"}, "project": {"id": "p1"}}}
 
@@ -70,7 +71,7 @@ def settings(cloud: Cloud) -> Settings:
 
 @pytest.fixture
 def check(cloud: Cloud, settings: Settings) -> ServiceCheck:
-    account = Account(settings)
+    account = Account(settings, UnitStatus())
     assert account.log_in()
     return ServiceCheck("cinder", f"{cloud.url}/v3/{{project}}/volumes?limit=1", settings, account)
 
@@ -120,7 +121,7 @@ def test_a_timeout_changes_nothing(cloud: Cloud, check: ServiceCheck,
 
 
 def test_an_unwritable_store_is_a_failure(cloud: Cloud, settings: Settings, tmp_path: Path) -> None:
-    account = Account(settings)
+    account = Account(settings, UnitStatus())
     account.log_in()
 
     def served(store: str) -> bool:
@@ -176,7 +177,7 @@ def test_mounts_are_those_of_a_process_of_the_unit() -> None:
 
 def test_a_draining_service_has_weight_zero_until_it_responds_after_the_restart(
         cloud: Cloud, settings: Settings, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    mark, account = tmp_path / "leaving", Account(settings)
+    mark, account = tmp_path / "leaving", Account(settings, UnitStatus())
     account.log_in()
     check = ServiceCheck("cinder", cloud.url, replace(settings, marks={"cinder": str(mark)}), account)
     assert check.weight() == "100%"
@@ -197,7 +198,7 @@ def test_a_draining_service_has_weight_zero_until_it_responds_after_the_restart(
 def test_a_refused_connection_is_a_failure(settings: Settings, check: ServiceCheck) -> None:
     with socket.create_server(("127.0.0.1", 0)) as closed:
         port = closed.getsockname()[1]
-    account = Account(settings)
+    account = Account(settings, UnitStatus())
     account.log_in()
     gone = ServiceCheck("glance", f"http://127.0.0.1:{port}/", settings, account)
     gone.run_once()
@@ -207,14 +208,14 @@ def test_a_refused_connection_is_a_failure(settings: Settings, check: ServiceChe
 
 def test_without_a_token_no_service_is_taken_out(cloud: Cloud, settings: Settings) -> None:
     cloud.logins = 500
-    account = Account(settings)
+    account = Account(settings, UnitStatus())
     assert not account.log_in()
     assert outcomes(cloud, ServiceCheck("glance", cloud.url, settings, account), 500, 500, 500) == [True] * 3
     assert not cloud.asked
 
 
 def test_a_failed_login_keeps_the_old_token(cloud: Cloud, settings: Settings) -> None:
-    account = Account(settings)
+    account = Account(settings, UnitStatus())
     account.log_in()
     before = account.token
     cloud.logins = 503
@@ -256,3 +257,14 @@ def test_the_daemon_loads_the_rendered_settings(
     assert settings.password not in repr(settings)
     assert settings.stores == {"glance": ["/var/lib/glance/images", "glance-api.service"]}
     assert settings.marks["glance"] == "/run/fournines-glance/leaving"
+
+
+@pytest.mark.parametrize(("response", "is_reported"), [(401, True), (500, True), (503, False)])
+def test_a_login_that_keeps_failing_is_reported_unless_no_keystone_serves(
+        cloud: Cloud, settings: Settings, capsys: pytest.CaptureFixture[str], response: int,
+        is_reported: bool) -> None:
+    cloud.logins = response
+    Account(settings, UnitStatus(patience_s=0)).log_in()
+    logged = capsys.readouterr().out
+    assert logged.startswith("cannot query the APIs: drills cannot log in") == is_reported
+    assert settings.password not in logged

@@ -11,7 +11,8 @@ from contextlib import contextmanager, suppress
 
 import pytest
 
-from fournines.layers.cache.node.cache_guard import Watchdog, ask
+from fournines.layers.cache.node.cache_guard import Watchdog, ask, poll_and_report
+from fournines.layers.node.unit_status import UnitStatus
 from lab.conftest import eventually
 
 pytestmark = pytest.mark.skipif(not shutil.which("memcached"), reason="needs memcached")
@@ -101,3 +102,15 @@ def test_the_vip_is_not_queried_for_an_instance_that_is_being_read_unless_it_hun
     own.send_signal(signal.SIGCONT)
     assert knows(port)
     assert watchdog.poll() == OTHER
+
+
+def test_a_hung_memcached_is_reported_and_a_stopped_one_is_not(own: subprocess.Popen[bytes], port: int,
+                                                               capsys: pytest.CaptureFixture[str]) -> None:
+    status = UnitStatus(patience_s=0)
+    poll_and_report(Watchdog(UNUSED, OTHER, port), status)
+    assert capsys.readouterr().out == ""
+    own.send_signal(signal.SIGSTOP)
+    eventually(lambda: "T" in subprocess.check_output(["ps", "-o", "stat=", str(own.pid)], text=True),
+               "it hangs")
+    poll_and_report(Watchdog(OWN, OTHER, port), status)
+    assert capsys.readouterr().out.startswith("cannot query memcached")

@@ -15,7 +15,7 @@ from fournines.cluster.topology import Node
 from fournines.layers.api import drain, records, settings
 from fournines.layers.api.services import chosen
 from fournines.layers.layer import Site
-from fournines.layers.shipped_library import script
+from fournines.layers.shipped_library import UNIT_STATUS, library, script
 
 UNIT, PORT = drain.TELLS, 9201
 SCRIPT, SETTINGS = "/usr/lib/fournines/errands.py", "/etc/fournines/errands.json"
@@ -26,7 +26,7 @@ _READY_S = 20.0
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     """The script, its settings and its unit."""
-    return (script("api", SCRIPT), *drain.files(site),
+    return (script("api", SCRIPT), *library("unit_status"), *drain.files(site),
             NodeFile(SETTINGS, (json.dumps(_settings(site, node), indent=1) + "\n").encode(), 0o600,
                      secret=True),
             NodeFile(UNIT_FILE, systemd.emit(_unit(site)).encode()))
@@ -66,6 +66,7 @@ def _unit(site: Site) -> systemd.Document:
             **({"SupplementaryGroups": " ".join(groups)} if groups else {}),
             "LoadCredential": f"settings:{SETTINGS}",
             "ExecStart": systemd.command((SCRIPT,)),
+            "NotifyAccess": "main",
             "Restart": "always",
             "RestartSec": site.timers.seconds("systemd.restart_delay"),
             "ProtectHome": True,
@@ -77,8 +78,8 @@ def _unit(site: Site) -> systemd.Document:
 
 def service(site: Site, accounts: str) -> Service:
     """The daemon. It starts after the step ``accounts`` has created its Keystone user."""
-    return Service(UNIT, site.controllers, (SCRIPT, SETTINGS, UNIT_FILE), Gate(Fact(RUNS), _READY_S),
-                   needs=(accounts,))
+    return Service(UNIT, site.controllers, (SCRIPT, SETTINGS, UNIT_FILE, UNIT_STATUS),
+                   Gate(Fact(RUNS), _READY_S), needs=(accounts,))
 
 
 def probe(site: Site) -> Probe:

@@ -13,7 +13,7 @@ from fournines.distros import Layout
 from fournines.layers.database import encryption
 from fournines.layers.database.spec import DatabaseSpec
 from fournines.layers.layer import Site
-from fournines.layers.shipped_library import script
+from fournines.layers.shipped_library import library, script
 
 SQL_PORT, HEALTH_PORT = 3306, 9200
 GROUP_PORT, IST_PORT = 4567, 4568
@@ -58,6 +58,7 @@ def files(site: Site, spec: DatabaseSpec, node: Node) -> tuple[NodeFile, ...]:
         NodeFile(f"/etc/systemd/system/{HEALTH_UNIT}", systemd.emit(health_unit(site)).encode()),
         NodeFile(f"/etc/systemd/system/{WATCHDOG_UNIT}", systemd.emit(watchdog_unit(site)).encode()),
         *encryption.files(site, node),
+        *library("unit_status"),
         *(script("database", f"{SCRIPTS}/{name}") for name in SCRIPT_NAMES))
 
 
@@ -206,6 +207,7 @@ def watchdog_unit(site: Site) -> systemd.Document:
                  "StartLimitIntervalSec": 0},
         "Service": {
             "ExecStart": systemd.command([PYTHON, "-u", f"{SCRIPTS}/galera_start.py", "watch"]),
+            "NotifyAccess": "main",
             "Restart": "always",
             "RestartSec": site.timers.seconds("systemd.restart_delay"),
         },

@@ -11,6 +11,7 @@ from fournines.distros import Layout
 from fournines.layers.database import artifacts, foreign_data, health, retirement
 from fournines.layers.database.node.sql_accounts import Account, digest, native_hash
 from fournines.layers.layer import Site
+from fournines.layers.shipped_library import UNIT_STATUS
 
 JOIN_WITHIN_S = 900.0   # after a state transfer's last progress, so it includes mariabackup --prepare
 CREATE_USER = "database: create the user of the health endpoint"
@@ -43,7 +44,8 @@ def services(members: tuple[str, ...], layout: Layout | None = None) -> tuple[Se
                 refusal=f"this member has databases in {artifacts.DATADIR} and was never in this cluster, so "
                         f"a state transfer would replace them: {_OUT_OF_THE_WAY}"),
         Service(artifacts.WATCHDOG_UNIT, members,
-                (scripts[1], artifacts.SETTINGS_FILE, f"/etc/systemd/system/{artifacts.WATCHDOG_UNIT}"),
+                (scripts[1], artifacts.SETTINGS_FILE, f"/etc/systemd/system/{artifacts.WATCHDOG_UNIT}",
+                 UNIT_STATUS),
                 ready=Gate(Fact(health.WATCHDOG), 30.0), needs=(START_HEALTH,)),
     )
 

@@ -13,6 +13,7 @@ from fournines.layers import tls
 from fournines.layers.host import (
     apt,
     artifacts,
+    daemons,
     disks,
     health,
     interfaces,
@@ -58,10 +59,12 @@ def contribute(site: Site) -> Contribution:
                     why="the kernel reads the file only at boot",
                     unless=health.kernel_as(kernel)), *secure.steps, unattended.step(nodes)),
         probes=(*health.probes(site.cluster, kernel), *secure.probes, *interfaces.probes(links),
-                drained.probe(nodes), unattended.probe(nodes), disks.probe(nodes), *forwarding.probes),
+                drained.probe(nodes), unattended.probe(nodes), disks.probe(nodes), *forwarding.probes,
+                daemons.probe(site.controllers)),
         invariants=(*health.invariants(site.cluster, kernel), *secure.invariants,
                     *interfaces.invariants(links), maintenance.invariant(nodes), unattended.invariant(nodes),
-                    disks.invariant(nodes), *unfinished_rotation.invariants(site), *forwarding.invariants))
+                    disks.invariant(nodes), *unfinished_rotation.invariants(site), *forwarding.invariants,
+                    daemons.invariant(site.controllers)))
 
 
 def _lifecycle() -> Lifecycle:

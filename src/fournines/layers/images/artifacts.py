@@ -17,7 +17,7 @@ from fournines.distros import Patch
 from fournines.layers.images.spec import ImagesSpec
 from fournines.layers.layer import Site
 from fournines.layers.oslo import ACTIVE_PASSIVE
-from fournines.layers.shipped_library import script
+from fournines.layers.shipped_library import UNIT_STATUS, library, script
 
 VOLUME, MOUNT, OWNER = "images", "/var/lib/glance/images", "glance"
 COPIES = 3
@@ -27,7 +27,7 @@ GLUSTERD_DROP_IN = f"/etc/systemd/system/{GLUSTERD_UNIT}.d/fournines.conf"
 SCRIPT = "/usr/lib/fournines/images_volume.py"
 SETTINGS_FILE = "/etc/fournines/images.json"
 WATCHDOG_UNIT, WATCHDOG = "fournines-copy-guard.service", "/usr/lib/fournines/copy_guard.py"
-WATCHDOG_FILES = (f"/etc/systemd/system/{WATCHDOG_UNIT}", WATCHDOG)
+WATCHDOG_FILES = (f"/etc/systemd/system/{WATCHDOG_UNIT}", WATCHDOG, UNIT_STATUS)
 PORTS = (49152, 49251)   # of the bricks; lower ones may be taken as ephemeral ports
 
 
@@ -56,7 +56,7 @@ def files(site: Site, spec: ImagesSpec, node: Node) -> tuple[NodeFile, ...]:
         NodeFile(SETTINGS_FILE, (json.dumps(settings, indent=1) + "\n").encode()),
         script("images", SCRIPT),
         *((NodeFile(WATCHDOG_FILES[0], systemd.emit(watchdog_unit(site)).encode()),
-           script("images", WATCHDOG))
+           script("images", WATCHDOG), *library("unit_status"))
           if node in copies(site.cluster) else ()))
 
 
@@ -118,7 +118,7 @@ def watchdog_unit(site: Site) -> systemd.Document:
         "Unit": {"Description": "Restarts glusterd when the process of this node's copy of the images died",
                  "After": GLUSTERD_UNIT, "StartLimitIntervalSec": 0},
         "Service": {"ExecStart": systemd.command((WATCHDOG, VOLUME)), "Restart": "always",
-                    "RestartSec": site.timers.seconds("systemd.restart_delay")},
+                    "RestartSec": site.timers.seconds("systemd.restart_delay"), "NotifyAccess": "main"},
         "Install": {"WantedBy": "multi-user.target"}})
 
 

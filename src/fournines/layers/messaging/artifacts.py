@@ -17,7 +17,7 @@ from fournines.layers import backends, tls
 from fournines.layers.layer import Site
 from fournines.layers.messaging.accounts import site_definitions
 from fournines.layers.messaging.spec import MessagingSpec
-from fournines.layers.shipped_library import script
+from fournines.layers.shipped_library import UNIT_STATUS, library, script
 
 PORT, DISTRIBUTION_PORT, EPMD_PORT = backends.BROKER_PORT, 25672, 4369
 COOKIE_SECRET = "messaging.cookie"  # noqa: S105 - its name in the secret store
@@ -38,7 +38,7 @@ EPMD_FILES = (EPMD_DROP_IN,)
 WATCHDOG_UNIT, WATCHDOG = "fournines-broker-guard.service", "/usr/lib/fournines/broker_guard.py"
 WATCHDOG_UNIT_FILE = f"/etc/systemd/system/{WATCHDOG_UNIT}"
 WATCHDOG_QUESTION = "/usr/lib/fournines/broker_guard.erl"
-WATCHDOG_FILES = (WATCHDOG_UNIT_FILE, WATCHDOG, WATCHDOG_QUESTION)
+WATCHDOG_FILES = (WATCHDOG_UNIT_FILE, WATCHDOG, WATCHDOG_QUESTION, UNIT_STATUS)
 IDENTITY = tls.Identity("/etc/rabbitmq/tls", group="rabbitmq", combined=True)
 DISTRIBUTION_TLS = "/etc/rabbitmq/inter_node_tls.config"
 RELAY_UNIT, RELAY_PORT = "fournines-erl-call-relay.service", 25671
@@ -87,6 +87,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
         NodeFile(WATCHDOG_UNIT_FILE, systemd.emit(_watchdog_unit(site, node)).encode()),
         script("messaging", WATCHDOG),
         script("messaging", WATCHDOG_QUESTION, 0o644),
+        *library("unit_status"),
         *(_tls_files(site, node) if site.cluster.tls.backends else ()),
     )
 
@@ -251,6 +252,7 @@ def _watchdog_unit(site: Site, node: Node) -> systemd.Document:
                  "After": BROKER_UNIT, "StartLimitIntervalSec": 0},
         "Service": {"ExecStart": systemd.command((WATCHDOG, query_address(site.cluster, node), poll_s,
                                                   member(node.name), *map(member, site.controllers))),
+                    "NotifyAccess": "main",
                     "Restart": "always", "RestartSec": site.timers.seconds("systemd.restart_delay")},
         "Install": {"WantedBy": "multi-user.target"},
     })

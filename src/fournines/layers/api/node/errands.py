@@ -8,7 +8,7 @@ failures (agent-check, section 5.2 of HAProxy's configuration manual).
 
 * Any status below 500 is a success: a refusal comes from a working API.
 * A timeout is not a failure. If all servers are busy, the last one would otherwise get the load of all.
-* Without a token, nothing is checked.
+* Without a token, nothing is checked. A login that keeps failing is reported, unless no Keystone serves.
 * A service with a shared store must also reach the store in time. Its health page does not test that.
 * A web page must have its stylesheet.
 * A draining service (``leave.py``) gets weight 0 until it has restarted and responded, because it accepts
@@ -39,11 +39,13 @@ from urllib.parse import urljoin, urlsplit
 
 sys.path.append("/usr/lib/fournines/python")   # see shipped_library.py
 from fournines.layers.node import openstack_rest
+from fournines.layers.node.unit_status import UnitStatus
 
 TOKEN_LIVES_S = 1500.0     # Keystone's tokens last an hour
 LOGIN_PAUSE_S = 10.0       # each login costs Keystone a password hash
 ANSWER_S = 10.0
-UNAUTHORIZED, FAILED = 401, 500
+UNAUTHORIZED, FAILED, UNAVAILABLE = 401, 500, 503
+SUBJECT = "the APIs"
 DRAINED = "/var/lib/fournines/drained"
 STYLESHEET = re.compile(rb'<link [^>]*href="(/[^/"][^"]*\.css)"')
 
@@ -170,8 +172,9 @@ class Store:
 class Account:
     """The user that runs the checks. ``token`` is None before the first login, and is replaced atomically."""
 
-    def __init__(self, settings: Settings) -> None:
+    def __init__(self, settings: Settings, status: UnitStatus) -> None:
         self._settings = settings
+        self._status = status
         self._renew = threading.Event()
         self.token: Token | None = None
 
@@ -187,8 +190,13 @@ class Account:
             text, described = openstack_rest.token(settings.identity, settings.user, settings.password,
                                                    settings.project)
             self.token = Token(text, described["user"]["id"], described["project"]["id"])
-        except (openstack_rest.Refusal, http.client.HTTPException, ValueError, KeyError):
+        except (openstack_rest.Refusal, http.client.HTTPException, ValueError, KeyError) as error:
+            if isinstance(error, openstack_rest.Refusal) and error.status == UNAVAILABLE:
+                self._status.stopped(SUBJECT)
+            else:
+                self._status.failed(SUBJECT, f"{settings.user} cannot log in: {error}")
             return False
+        self._status.answered(SUBJECT)
         return True
 
     def run(self) -> None:
@@ -292,7 +300,7 @@ def handler(checks: Mapping[str, ServiceCheck]) -> type[StreamRequestHandler]:
 def main() -> None:
     """Run the checks and the server until stopped."""
     settings = Settings.load()
-    account = Account(settings)
+    account = Account(settings, UnitStatus())
     checks = {name: ServiceCheck(name, url, settings, account) for name, url in settings.checks.items()}
     for run in (account.run, *(check.run for check in checks.values())):
         threading.Thread(target=run, daemon=True).start()

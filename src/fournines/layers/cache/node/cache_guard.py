@@ -16,7 +16,11 @@ import socket
 import sys
 import time
 
+sys.path.append("/usr/lib/fournines/python")   # see shipped_library.py
+from fournines.layers.node.unit_status import UnitStatus
+
 POLL_S = ANSWER_S = 0.5
+SUBJECT = "memcached, here or at the VIP"
 
 
 def ask(host: str, port: int, command: str) -> dict[str, str]:
@@ -62,17 +66,26 @@ class Watchdog:
         return in_use
 
 
-def main(arguments: list[str]) -> int:
-    """Poll forever. An unresponsive memcached is the load balancer's concern."""
-    address, vip, port = arguments
-    watchdog = Watchdog(address, vip, int(port))
-    while True:
-        try:
-            in_use = watchdog.poll()
-        except OSError:
-            in_use = ""
+def poll_and_report(watchdog: Watchdog, status: UnitStatus) -> None:
+    """Poll once."""
+    try:
+        in_use = watchdog.poll()
+    except ConnectionRefusedError:
+        status.stopped(SUBJECT)
+    except (OSError, KeyError) as error:
+        status.failed(SUBJECT, repr(error))
+    else:
+        status.answered(SUBJECT)
         if in_use:
             print(f"flushed this memcached: the one at {in_use} is in use", flush=True)
+
+
+def main(arguments: list[str]) -> int:
+    """Poll forever."""
+    address, vip, port = arguments
+    watchdog, status = Watchdog(address, vip, int(port)), UnitStatus()
+    while True:
+        poll_and_report(watchdog, status)
         time.sleep(POLL_S)
 
 

@@ -36,6 +36,7 @@ from enum import StrEnum
 from pathlib import Path
 
 SETTINGS = "/etc/fournines/galera.json"
+UNIT, SUBJECT = "mariadb.service", "this member"
 RUN = "/run/fournines/galera"
 WAITING = f"{RUN}/waiting.json"
 JOINING = f"{RUN}/joining"
@@ -376,18 +377,26 @@ def done() -> None:
 
 def watchdog(settings: Settings) -> None:
     """Restart mariadbd once ``should_restart`` has held for ``guard_patience_s`` without a break."""
+    sys.path.append("/usr/lib/fournines/python")   # only here: mariadbd's start must not depend on it
+    from fournines.layers.node.unit_status import UnitStatus
+
     since: float | None = None
+    status = UnitStatus()
     while True:
         time.sleep(settings.ask_every_s * 2)
         me = ask(settings.node, settings)
+        if me.phase in {Phase.UNREACHABLE, Phase.ELSEWHERE}:
+            status.failed(SUBJECT, me.detail or "its health endpoint has no state of mariadbd", UNIT)
+        else:
+            status.answered(SUBJECT)
         why = ""
         if me.phase in {Phase.WITHOUT_QUORUM, Phase.DISCONNECTED}:
             others = [name for name in settings.members if name != settings.node]
             why = should_restart(me, ask_all(others, settings))
         since = (since or time.monotonic()) if why else None
         if since is not None and time.monotonic() - since >= settings.guard_patience_s:
-            print(f"restarting mariadb.service: {why}", flush=True)
-            subprocess.run(["systemctl", "--no-block", "restart", "mariadb.service"], check=True, timeout=60)
+            print(f"restarting {UNIT}: {why}", flush=True)
+            subprocess.run(["systemctl", "--no-block", "restart", UNIT], check=True, timeout=60)
             since = None
 
 

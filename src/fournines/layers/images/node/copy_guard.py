@@ -15,10 +15,15 @@ from __future__ import annotations
 import subprocess
 import sys
 import time
+from contextlib import suppress
 from pathlib import Path
+
+sys.path.append("/usr/lib/fournines/python")   # see shipped_library.py
+from fournines.layers.node.unit_status import UnitStatus
 
 UNIT, BRICK = "glusterd.service", "glusterfsd"
 DAEMON, BRICKS = Path("/run/glusterd.pid"), Path("/run/gluster/vols")
+SUBJECT = "GlusterFS's processes"
 POLL_S = 2.0
 AGAIN_S = 60.0   # a brick on a broken disk dies after every start
 RESTART_TIMEOUT_S = 700
@@ -39,11 +44,29 @@ def has_died(daemon: Path, brick: Path) -> bool:
         return True
 
 
+def missing_pid_file(daemon: Path, bricks: Path) -> str:
+    """Which PID file is not where it is expected, or an empty string. ``bricks`` is the volume's folder."""
+    if not daemon.exists():
+        return f"{daemon} does not exist"
+    if any(bricks.glob("*.pid")):
+        return ""
+    for process in Path("/proc").glob("[0-9]*"):
+        with suppress(OSError):   # it has exited
+            is_brick = (process / "comm").read_bytes().strip() == BRICK.encode()
+            if is_brick and bricks.name.encode() in (process / "cmdline").read_bytes():
+                return f"a brick runs, but has no PID file in {bricks}"
+    return ""
+
+
 def main(arguments: list[str]) -> int:
     """Poll forever. A brick must be dead twice, because glusterd may just be stopping it."""
     (volume,) = arguments
-    was_dead = False
+    was_dead, status = False, UnitStatus()
     while True:
+        if missing := missing_pid_file(DAEMON, BRICKS / volume):
+            status.failed(SUBJECT, missing, UNIT)
+        else:
+            status.answered(SUBJECT)
         is_dead = any(has_died(DAEMON, brick) for brick in (BRICKS / volume).glob("*.pid"))
         if is_dead and was_dead:
             print(f"the brick of {volume} has died: restarting {UNIT}", flush=True)

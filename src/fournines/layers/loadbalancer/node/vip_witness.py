@@ -168,6 +168,7 @@ class QuorumDaemon:
         self._peers = {peer for stance in self._stances for peer in stance.peers.values()}
         self._heard: dict[str, float] = {}
         self._noted: dict[str, str] = {}
+        self._logged_unheard = ""
 
     def watch(self) -> NoReturn:
         """The main loop. It listens for one lease before its first report, because an empty report counts."""
@@ -238,7 +239,11 @@ class QuorumDaemon:
             if stance.aside != before:
                 what = f"yields the VIP: {stance.aside}" if stance.aside else "may hold the VIP again"
                 news.append(f"{stance.name}: {stance.node} {what}")
-        self._note("unheard", " ".join(sorted(self._peers - heard.keys())))
+        unheard = " ".join(sorted(self._peers - heard.keys()))
+        self._note("unheard", unheard)
+        if informed and unheard != self._logged_unheard:
+            self._logged_unheard = unheard
+            news.append(f"hears no quorum daemon on {unheard}" if unheard else "hears all quorum daemons")
         if news:   # last, because the journal may block
             print(*news, sep="\n", flush=True)
 

@@ -47,7 +47,11 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
+sys.path.append("/usr/lib/fournines/python")   # see shipped_library.py
+from fournines.layers.node.unit_status import UnitStatus
+
 UNIT = "rabbitmq-server.service"
+STATE, QUEUES = "the broker's state", "the broker's queues"
 KILL = ("kill", "--signal=KILL", "--kill-who=all")
 CONFIRMATIONS = 2   # a single poll may come just before a minority pauses or the others reconnect
 SOONER = 1 / 3   # of the interval, while publishers are blocked: two full polls exceed the recovery target
@@ -55,7 +59,8 @@ HUNG_S = 30   # RabbitMQ's own workaround starts after 20 s; normally the wait i
 PARTITIONED_S = 10  # RabbitMQ may pause or restart a broker by itself, which clears the partition
 AWAY_S = 180  # a higher-priority broker is unreachable while it restarts, which can take minutes
 ASK_TIMEOUT_S, RESTART_TIMEOUT_S = 6, 700
-DATA = Path("/var/lib/rabbitmq/mnesia")
+HOME = "/var/lib/rabbitmq"   # it has the Erlang cookie
+DATA = Path(HOME, "mnesia")
 SHORT = Path("/run/fournines-broker-short-of-disk")   # exists while stopped; holds the bytes needed
 ROOM = 1.1   # times the disk reserve, because a start also writes
 QUESTION = Path(__file__).with_suffix(".erl").read_text(encoding="utf-8")
@@ -68,6 +73,12 @@ Stays = fun(Node) -> rpc:call(Node, persistent_term, get, [fournines_leaving, fa
 Turn = lists:all(Stays, rabbit_nodes:all() -- [node()]),
 persistent_term:put(fournines_leaving, Turn),
 io:format("~s", [Turn]).
+"""
+# If expressions fail, erl_call prints nothing and succeeds.
+FAILED = "failed: "
+EXPLAINED = """try
+{}
+catch Class:Reason:Stack -> io:format("{}~0P", [{{Class, Reason, hd(Stack)}}, 12]) end.
 """
 SWEEP_S = 30
 # A queue is deleted when two sweeps in a row find no broker whose replica of it leads. The names are those of
@@ -148,33 +159,60 @@ class Answer:
         return has_alarm and self.is_complete and 2 * self.serving > self.members
 
 
+class NoAnswer(Exception):
+    """The broker did not respond, or the expressions failed in it."""
+
+
 def evaluate(address: str, expressions: str) -> str:
-    """Evaluate Erlang expressions in the broker and return the output, or nothing if it does not respond.
+    """Evaluate Erlang expressions in the broker and return the output. Raises NoAnswer.
 
     erl_call always uses the same node name, because each new name would stay in the broker's atom table.
     """
     argv = ["erl_call", "-address", address, "-h", "fournines_guard", "-timeout", "5",
             "-fetch_stdout", "-no_result_term", "-e"]
+    explained = EXPLAINED.format(expressions.strip().removesuffix("."), FAILED)
     try:
-        return subprocess.run(argv, input=expressions, capture_output=True, text=True, check=True,
+        done = subprocess.run(argv, input=explained, capture_output=True, text=True, check=False,
                               timeout=ASK_TIMEOUT_S, user="rabbitmq", group="rabbitmq",
-                              env={"HOME": "/var/lib/rabbitmq", "PATH": "/usr/bin:/bin"}).stdout
-    except (subprocess.SubprocessError, OSError, ValueError):
-        return ""
+                              env={"HOME": HOME, "PATH": "/usr/bin:/bin"})
+    except (subprocess.TimeoutExpired, OSError, ValueError) as error:
+        raise NoAnswer(error) from None
+    if done.returncode or done.stdout.startswith(FAILED):
+        raise NoAnswer(done.stdout or done.stderr or f"erl_call exited with {done.returncode}")
+    return done.stdout
 
 
-def ask(address: str) -> Answer:
-    """Query the broker's state. The result has only defaults if it does not respond."""
+def ask(address: str, status: UnitStatus) -> Answer:
+    """Query the broker's state. The result has only defaults if that fails."""
     try:
-        return Answer(**json.loads(evaluate(address, QUESTION)))
-    except (ValueError, TypeError):
+        answer = Answer(**json.loads(evaluate(address, QUESTION)))
+    except (NoAnswer, ValueError, TypeError) as error:
+        status.failed(STATE, error, UNIT)
         return Answer()
+    status.answered(STATE)
+    return answer
+
+
+def sweep(address: str, status: UnitStatus) -> None:
+    """Delete the half-deleted queues."""
+    try:
+        queues = evaluate(address, SWEEP).split()
+    except NoAnswer as error:
+        status.failed(QUEUES, error, UNIT)
+        return
+    status.answered(QUEUES)
+    for queue in queues:
+        print(f"the unused queue {queue} is down: deleting it", flush=True)
 
 
 def take_turn(address: str) -> bool:
     """Claim the right to restart. It succeeds if all other brokers serve and none is restarting, and blocks
     their claims until this broker is back."""
-    return evaluate(address, TURN).strip() == "true"
+    try:
+        return evaluate(address, TURN).strip() == "true"
+    except NoAnswer as error:
+        print(f"this broker cannot take its turn to restart: {error}", flush=True)
+        return False
 
 
 @dataclass
@@ -283,13 +321,13 @@ def has_room_again(short: Path, data: Path) -> bool:
 def main(arguments: list[str]) -> int:
     """Poll until terminated."""
     address, poll_s, broker, *brokers = arguments
-    watch, swept_at = Watch(broker, brokers), time.monotonic()
+    watch, swept_at, status = Watch(broker, brokers), time.monotonic(), UnitStatus()
     while True:
         if has_room_again(SHORT, DATA):
             print("this broker has enough disk space again: starting it", flush=True)
             systemctl("start", "--no-block")
             SHORT.unlink()
-        answer = ask(address)
+        answer = ask(address, status)
         reason = watch.restart_reason(answer, time.monotonic())
         gracefully = reason == WAS_PARTITIONED
         if answer.blocks_publishers and answer.disk_needed:
@@ -304,8 +342,7 @@ def main(arguments: list[str]) -> int:
             watch = Watch(broker, brokers)
         elif answer.is_complete and broker == brokers[0] and time.monotonic() - swept_at >= SWEEP_S:
             swept_at = time.monotonic()
-            for queue in evaluate(address, SWEEP).split():
-                print(f"the unused queue {queue} is down: deleting it", flush=True)
+            sweep(address, status)
         time.sleep(float(poll_s) * (SOONER if answer.memory_alarm and watch.bad_polls else 1))
 
 
