@@ -12,7 +12,7 @@ A test that takes the fixture ``sandbox`` runs once for each release that has a 
 * ``python`` runs the release's Python, and ``run`` any program, such as ``nova-manage`` or ``mariadb``. Our
   source is in /source/fournines. The system's /usr/bin/python3 has PyMySQL, as on a controller.
 * Each service's usual configuration file leads to its databases, and to oslo.messaging's ``fake`` driver.
-  Nova has cell0 and cell1. No daemon of OpenStack runs, unless the test starts it with ``command``.
+  Nova has cell0 and cell1. No daemon of OpenStack runs, unless the test calls ``start``.
 * Code in the test's own process reaches MariaDB as root through ``connect``, or at ``path(SOCKET)``.
 
 The first run builds the files, which takes a few minutes; see images.py. It needs root on Debian.

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shutil
 import subprocess
 import tempfile
 import time
@@ -28,7 +29,7 @@ _START = """
 mount -t overlay overlay -o "lowerdir=$1,upperdir=$2,workdir=$3/work" "$3/root"
 cd "$3/root"
 mkdir -p source/fournines run/mysqld
-mount --bind -o ro "$4" source/fournines
+mount --bind -o ro "$3/source" source/fournines
 mount --rbind /dev dev
 mount -t proc proc proc
 ip link set lo up
@@ -73,8 +74,12 @@ class Sandbox:
                                            f"{done.stdout[-2000:]}\n{done.stderr[-6000:]}")
         return done.stdout
 
+    def start(self, *argv: str, log: str) -> None:
+        """Start a daemon, which ends with the sandbox. Its output goes to the file ``log``."""
+        self.run("sh", "-c", 'setsid "$@" >"$0" 2>&1 </dev/null &', log, *argv)
+
     def python(self, source: str, *arguments: str) -> str:
-        """The output of a program in the release's Python, which can also import ``fournines``."""
+        """The output of a program in the release's Python, which can also import our node scripts."""
         return self.run("python", "-B", "-", *arguments, stdin=dedent(source), env={"PYTHONPATH": "/source"})
 
     def connect(self, database: str | None = None) -> pymysql.Connection[Any]:
@@ -109,8 +114,11 @@ def started(release: Release, layers: Sequence[Path], keep: Path | None = None) 
         for directory in (upper, home / "work", home / "root"):
             directory.mkdir()
             directory.chmod(0o755)
+        # As on a node, a script's packages are empty: ours import what only a workstation has.
+        shutil.copytree(SOURCE, home / "source", ignore=shutil.ignore_patterns("__init__.py", "__pycache__"),
+                        copy_function=shutil.copy)
         argv = in_namespaces(["unshare", "--net", "sh", "-ec", _START, "sh", ":".join(map(str, layers)),
-                              str(upper), name, str(SOURCE)])
+                              str(upper), name])
         with (home / "log").open("w") as log, subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=log,
                                                                stderr=log) as holder:
             yield _when_ready(release, holder, home / "log")
