@@ -23,6 +23,7 @@ from fournines.drills.store.writer import OBSERVED, TIMELINE, RunFolder
 OUTPUTS = Path(__file__).parent / "outputs"
 KEPT = OUTPUTS / "20261126T232230Z-power-off-vip-holder"
 BROKEN = OUTPUTS / "20261126T231159Z-power-off-vip-holder"
+WITH_BOTH_KEYS = OUTPUTS / "20270105T043618Z-power-off-vip-holder"
 
 
 def with_timers_of_today(run: Recorded) -> Recorded:
@@ -79,7 +80,7 @@ def recorded_today(folder: Path) -> tuple[Path, Observed]:
              if event["event"] == "ok" and event["op"] == "insert" else event for event in events]
     pooled = {"event": "pooled", "path": SQL_STANDING, "works": 3, "broken": 1, "silent": 0}
     (copy / "history.jsonl").write_text("".join(f"{json.dumps(event)}\n" for event in (*taken, pooled)))
-    RunFolder(copy).write(TIMELINE, {**asdict(run.timeline), "deeds": run.injections,
+    RunFolder(copy).write(TIMELINE, {**asdict(run.timeline), "injections": run.injections,
                                      "clocks": {node: [{"lo_s": 0.0, "hi_s": 0.0}] for node in NODES}})
     rows = [item.value for path in (SQL_STANDING, SQL_NEW) for item in run.history.of(path)
             if item.outcome is Outcome.OK]

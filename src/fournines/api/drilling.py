@@ -113,10 +113,10 @@ def select_drill(name: str, *, times: int = 1, on: str = "", seed: int | None = 
 def select_suite(opened: Opened, name: str, *, seed: int | None = None, watch_s: float | None = None,
                  on_notice: Notify = ignore) -> Selection:
     """The drills of a built-in suite or of a suite file."""
-    from fournines.drills.run.suites import SUITE_ALIASES, SUITES, suite_of
+    from fournines.drills.run.suites import SUITES, suite_of
 
     suite = suite_of(name)
-    if name in (*SUITES, *SUITE_ALIASES):   # a user's suite keeps the drills that cannot run, as unknown
+    if name in SUITES:   # a user's suite keeps the drills that cannot run, as unknown
         suite, others = suite.where(opened.cluster)
         if others:
             on_notice(f"left out, because the cluster does not have their targets: {', '.join(others)}")

@@ -42,7 +42,7 @@ def test_an_old_run_has_one_target() -> None:
 
 def test_an_old_run_has_no_cpu_readings() -> None:
     data = json.loads(json.dumps(OBSERVED.as_data()))
-    del data["processors"]
+    del data["cpu_load"]
     assert observed_from_data(data).cpu_load == ()
 
 

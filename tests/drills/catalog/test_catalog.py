@@ -199,7 +199,7 @@ def test_a_partial_partition_is_from_one_of_the_others() -> None:
 
 
 def test_every_process_fails_in_every_way() -> None:
-    names = [drill.name.partition("-") for family in ("processes", "attendants", "pacemaker", "arbitrator")
+    names = [drill.name.partition("-") for family in ("processes", "auxiliary", "pacemaker", "arbitrator")
              for drill in FAMILIES[family] if drill.fault.unit and not drill.beside]
     ways: dict[str, set[str]] = {}
     for way, _, process in names:

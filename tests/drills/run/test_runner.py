@@ -67,7 +67,7 @@ async def test_a_drill_from_end_to_end(env: Environment, machine: MadeUpMachine,
     spec = json.loads((result.folder / "spec.json").read_text())
     assert (spec["timers"], spec["machines"]) == ({"vrrp.advert_int": "0.2s"}, {"ctl1": "nspawn"})
     assert "power off: ctl1, which holds 192.0.2.100" in told
-    assert len(json.loads((result.folder / "observed.json").read_text())["processors"]) > 1
+    assert len(json.loads((result.folder / "observed.json").read_text())["cpu_load"]) > 1
     reads_back_as(result)
 
 

@@ -22,10 +22,10 @@ def test_core_has_every_failure_that_a_lab_can_inject() -> None:
     """Of client-facing components. Auxiliary daemons have their own suite."""
     core, maintenance = ([item.drill for item in SUITES[name].items] for name in ("core", "maintenance"))
     assert len(core) == len(set(core)) >= 25
-    auxiliary = {drill.name for drill in FAMILIES["attendants"] if not drill.is_orderly}
+    auxiliary = {drill.name for drill in FAMILIES["auxiliary"] if not drill.is_orderly}
     assert set(DRILLS) - set(core) - set(maintenance) == auxiliary | {
         name for name, drill in DRILLS.items() if drill.needs & BEYOND_A_LAB}
-    assert {item.drill for item in SUITES["attendants"].items} > auxiliary
+    assert {item.drill for item in SUITES["auxiliary"].items} > auxiliary
     assert {"stop-broker", "restart-keystone", "rolling-restart-of-databases"} < set(maintenance)
     assert not set(core) & set(maintenance)
 
@@ -135,8 +135,7 @@ def test_a_missing_suite_is_an_error() -> None:
         suite_of("none.yaml")
 
 
-def test_plain_names_select_the_same_drills_and_suites() -> None:
-    assert suite_of("auxiliary") is suite_of("attendants")
+def test_plain_names_select_the_same_drills() -> None:
     suite = read_suite(b"drills: [blackhole-keystone, kill-brick-watchdog, hang-api-agent-check, "
                        b"stop-vrrp-quorum, kill-cache-watchdog]", Path("plain.yaml"))
     assert [item.drill for item in suite.items] == [

@@ -175,7 +175,7 @@ def test_a_machine_that_was_hit_beside_the_first_may_be_silent_too(tmp_path: Pat
     assert truths(reevaluate(folder))[question] is None
     off = [Injection("power off", "power on", node, times.injected_s, times.healed_s)
            for node in ("ctl3", "ctl1")]
-    put_into(folder, TIMELINE, lambda data: data.update(deeds=[asdict(injection) for injection in off]))
+    put_into(folder, TIMELINE, lambda data: data.update(injections=list(map(asdict, off))))
     assert truths(reevaluate(folder))[question] is True
 
 
@@ -183,7 +183,7 @@ def hit_at_once(folder: Path, observed: Observed, *nodes: str) -> None:
     """As if the same fault had been made on all of them."""
     times = read_run(folder).timeline
     off = [Injection("power off", "power on", node, times.injected_s, times.healed_s) for node in nodes]
-    put_into(folder, TIMELINE, lambda data: data.update(deeds=[asdict(injection) for injection in off]))
+    put_into(folder, TIMELINE, lambda data: data.update(injections=list(map(asdict, off))))
     put_into(folder, SPEC,
              lambda spec: spec["drill"]["fault"].update(target="majority"))   # type: ignore[index]
     RunFolder(folder).write(OBSERVED, replace(observed, targets=nodes).as_data())

@@ -94,8 +94,8 @@ def test_every_fault_is_listed_as_tested() -> None:
                                        Elsewhere("kill haproxy.service", ("ctl1", "ctl3")))
     data = view.as_data()
     assert data["injections"][0]["target"] == "ctl2"   # type: ignore[index]
-    assert (data["deeds"], data["seats"]) == (data["injections"], data["singletons"])
-    assert data["moments"]["whole_s"] == data["moments"]["healthy_s"]   # type: ignore[index]
+    assert not {"deeds", "seats"} & set(data)
+    assert "whole_s" not in json.dumps(data["moments"])
 
 
 def test_an_unrecovered_cluster_has_no_recovery_time() -> None:

@@ -64,7 +64,7 @@ class Observed:
                    or traces != before[node]}
         return {
             "targets": self.targets, "effect": asdict(self.effect),
-            **dict.fromkeys(("healthy_again", "whole_again"), word(self.healthy_again)),
+            "healthy_again": word(self.healthy_again),
             "convergence": self.convergence, "finished": self.finished, "during_status": self.during_status,
             "redundancy": None if self.redundancy is None else self.redundancy.as_data(),
             "rows": _grouped(self.rows, list), "bank": _grouped(self.bank, asdict),
@@ -72,7 +72,7 @@ class Observed:
             "left": self.left, "left_out": self.left_out, "interrupted": self.interrupted,
             "steps": [step.as_data() for step in self.steps],
             **({"sightings": list(map(asdict, self.sightings))} if self.sightings else {}),
-            **{key: list(map(asdict, self.cpu_load)) for key in ("cpu_load", "processors")},
+            "cpu_load": list(map(asdict, self.cpu_load)),
             "actions": {node: [asdict(action) for action in done] for node, done in self.actions.items()}}
 
 
@@ -81,7 +81,7 @@ def observed_from_data(data: Data) -> Observed:
     before, changed = (_ungrouped(data, key, lambda item: _traces(object_(item, "has")))
                        for key in ("before", "after"))
     return Observed(
-        _targets(data), _observation(object_(data, "effect")), truth_of(data["whole_again"]),
+        _targets(data), _observation(object_(data, "effect")), truth_of(data["healthy_again"]),
         str(data["convergence"]), data["finished"] is True,
         redundancy_from_data(object_(data, "redundancy")) if data["redundancy"] else None,
         interrupted=data.get("interrupted") is True,
@@ -89,7 +89,7 @@ def observed_from_data(data: Data) -> Observed:
         bank=_ungrouped(data, "bank", lambda item: _bank_state(object_(item, "has"))),
         before=before, after={**before, **changed},
         steps=tuple(map(step_from_data, objects(data, "steps"))),
-        cpu_load=tuple(map(_reading, objects(data, "processors"))) if "processors" in data else (),
+        cpu_load=tuple(map(_reading, objects(data, "cpu_load"))) if "cpu_load" in data else (),
         actions=_actions(object_(data, "actions")) if "actions" in data else {},
         sightings=tuple(map(_sighting, objects(data, "sightings"))) if "sightings" in data else (),
         left=None if data.get("left") is None else tuple(_texts(data, "left")),

@@ -100,7 +100,6 @@ def drill_from_data(data: Data) -> Drill:
     """
     drill = object_(data, "drill")
     given = {item.name: drill[item.name] for item in fields(Drill) if item.name in drill}
-    given["self_heals"] = drill.get("mended", False)
     faults = {name: _fault(object_(drill, name)) for name in ("fault", "then", "beside") if drill.get(name)}
     return Drill(**{**given, **faults})  # type: ignore[arg-type]
 

@@ -20,7 +20,7 @@ from fournines.drills.catalog import (
 from fournines.drills.model.drill import Drill
 
 FAMILIES: Mapping[str, tuple[Drill, ...]] = {
-    "processes": processes.DRILLS, "attendants": auxiliary.DRILLS, "links": links.DRILLS,
+    "processes": processes.DRILLS, "auxiliary": auxiliary.DRILLS, "links": links.DRILLS,
     "machines": machines.DRILLS, "resources": resources.DRILLS, "pacemaker": pacemaker.DRILLS,
     "arbitrator": arbitrator.DRILLS, "cascades": cascades.DRILLS, "rolling": rolling.DRILLS,
     "cloud": cloud.DRILLS, "instances": instances.DRILLS}

@@ -285,8 +285,7 @@ class Drill:
                 "amount": fault.amount, "setting": fault.setting, "program": fault.program,
                 "role": fault.role,
                 "then_layer": self.then_layer, "then": _second(self.then), "beside": _second(self.beside),
-                "rolling": self.rolling, "blocks": self.blocks, "self_heals": self.self_heals,
-                "mended": self.self_heals}
+                "rolling": self.rolling, "blocks": self.blocks, "self_heals": self.self_heals}
 
 
 def _second(fault: Fault | None) -> dict[str, object] | None:

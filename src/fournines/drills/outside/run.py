@@ -115,7 +115,7 @@ class _OutsideRun(ClientRun):
         name = self._plan.cloud.name
         watching = Injection(command.describe(self._drill), "end", name, watched_s, ended_s)
         self._folder.write(TIMELINE, {**asdict(timeline), "clocks": {}, "marks": self._live.marks,
-                                      **dict.fromkeys(("injections", "deeds"), (watching,))})
+                                      "injections": [watching]})
         self._folder.write(OBSERVED, Observed(
             (name,), Observation(True, "no fault was injected"), None, "", finished, None,
             during_status=self._during_status, left=self._left, left_out=left_out,

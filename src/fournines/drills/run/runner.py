@@ -79,8 +79,7 @@ async def run(drill: Drill, env: Environment, runs: Path, progress: Progress = s
     drill = redirected(drill, named, env.cluster)
     folder = RunFolder.create(runs, drill.name)
     folder.write(SPEC, {
-        "drill": {**asdict(drill), "mended": drill.self_heals},
-        "cluster": env.cluster, "timers": env.timers, "named": node,
+        "drill": asdict(drill), "cluster": env.cluster, "timers": env.timers, "named": node,
         "seed": seed, "machines": env.made_of, "expect": [item.text for item in expect],
         "predicted": predicted(env.chains, drill.chain, lower_holds=drill.lower_holds and not node),
         "views_apart_s": env.views_apart_s if DATABASE in env.majorities else None,
@@ -298,7 +297,7 @@ class _Run(ClientRun):
         for name in targets:
             await keep_console(self._env.machines.get(name), self._folder, name)
         self._folder.write(TIMELINE, {**asdict(timeline), "clocks": samples.clocks(),
-                                      **dict.fromkeys(("injections", "deeds"), self._injector.injections)})
+                                      "injections": self._injector.injections})
         self._folder.write(OBSERVED, Observed(
             targets, effect, converged.truth, converged.because, finished, converged.redundancy(timeline),
             rows, bank, before.traces, traces_after, told.steps, tuple(cpu_load),

@@ -75,7 +75,7 @@ def _of(name: str, summary: str, *drills: str) -> Suite:
 
 _FAMILY_SUMMARIES = {
     "processes": "a service is killed, hangs, stops or restarts",
-    "attendants": "auxiliary daemons, which clients should not notice",
+    "auxiliary": "auxiliary daemons, which clients should not notice",
     "links": "cut links and partitions",
     "machines": "a node loses power, freezes or lacks CPU",
     "resources": "packet loss, CPU, memory, disks, wrong settings and clocks",
@@ -90,7 +90,7 @@ SUITES: Mapping[str, Suite] = {suite.name: suite for suite in (
     _of("smoke", "one drill of each kind, in five minutes",
         "kill-keystone", "hang-database-writer", "cut-management-of-vip-holder", "power-off-vip-holder"),
     _of("core", "every failure of a client-facing component that a lab can inject", *(
-        name for family, drills in FAMILIES.items() if family != "attendants"
+        name for family, drills in FAMILIES.items() if family != "auxiliary"
         for name in (drill.name for drill in drills
                      if not drill.needs & BEYOND_A_LAB and not drill.is_orderly))),
     _of("maintenance", "graceful stops and restarts", *(
@@ -98,8 +98,6 @@ SUITES: Mapping[str, Suite] = {suite.name: suite for suite in (
     *(_of(family, _FAMILY_SUMMARIES[family], *(drill.name for drill in drills))
       for family, drills in FAMILIES.items()),
 )}
-SUITE_ALIASES: Mapping[str, str] = {"auxiliary": "attendants"}
-"""Plain names for built-in suites."""
 
 
 def at_random(count: int, seed: int, can: Collection[Capability], cluster: Cluster, *,
@@ -121,7 +119,6 @@ def suite_of(word: str) -> Suite:
 
     Raises ``DrillError``, or ``SuiteFileError`` with every problem in the file.
     """
-    word = SUITE_ALIASES.get(word, word)
     if word in SUITES:
         return SUITES[word]
     path = Path(word)

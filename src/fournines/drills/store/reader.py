@@ -24,6 +24,7 @@ from fournines.drills.model.operation import History
 from fournines.drills.model.outside import Mark
 from fournines.drills.model.schedule import Injection, Timeline
 from fournines.drills.observe.sampling import Offset, Sampling, Session
+from fournines.drills.store.old_keys import with_current_keys
 from fournines.drills.store.writer import SPEC, TIMELINE, UNDO, VERDICT, RunFolder
 from fournines.errors import DrillError
 
@@ -132,7 +133,7 @@ def read_values(path: Path, parse: Callable[[Mapping[str, object]], Value], miss
         data = json.loads(_bytes(path, missing))
         if not isinstance(data, dict):
             raise TypeError("it is not an object")
-        return parse(data)
+        return parse(with_current_keys(path.name, data))
     except KeyError as problem:
         raise DrillError(f"{path} cannot be used: it lacks {problem.args[0]}", hint=ANOTHER_RUN) from None
     except (ValueError, TypeError) as problem:
@@ -200,7 +201,7 @@ def _times(data: Mapping[str, object]) -> tuple[Timeline, Clocks, tuple[Injectio
     injections = [Injection(str(item["what"]), str(item["undo"]), str(item["target"]),
                             number(item, "injected_s"),
                             number(item, "undone_s"))
-                  for item in (objects(data, "deeds") if "deeds" in data else ())]
+                  for item in (objects(data, "injections") if "injections" in data else ())]
     return timeline, clocks, tuple(injections)
 
 

@@ -22,7 +22,7 @@ from fournines.drills.model.outside import OBSERVE
 from fournines.drills.model.settings import CONNECTION, TASKS
 from fournines.drills.model.verdict import Verdict
 from fournines.drills.observe.pacemaker_log import shown
-from fournines.drills.run.suites import SUITE_ALIASES, Suite
+from fournines.drills.run.suites import Suite
 from fournines.findings import Finding
 from fournines.report.console import BAD, DOUBTFUL, GOOD, QUIET, STRONG, count, line, seconds
 from fournines.report.drill.formatting import settled
@@ -61,12 +61,9 @@ def show_roles(console: Console, roles: Mapping[str, str]) -> None:
 
 def show_suites(console: Console, suites: Iterable[Suite]) -> None:
     """The built-in suites."""
-    aliases = {original: plain for plain, original in SUITE_ALIASES.items()}
     for suite in suites:
         drills = count(sum(item.times for item in suite.items), "drill")
-        also = f"; also {suite.name}" if suite.name in aliases else ""
-        console.print(line(("suite ", QUIET), (aliases.get(suite.name, suite.name), STRONG),
-                           f"  {suite.summary} ({drills}{also})"))
+        console.print(line(("suite ", QUIET), (suite.name, STRONG), f"  {suite.summary} ({drills})"))
 
 
 def show_result(console: Console, result: Result) -> None:

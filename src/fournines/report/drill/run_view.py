@@ -159,8 +159,6 @@ class RunView:
                  "verdicts": [item.as_data() for item in self.verdicts],
                  "paths": [path.as_data() for path in self.paths],
                  "findings": [finding.as_data() for finding in self.findings]}
-        plain |= {"deeds": plain["injections"], "seats": plain["singletons"],
-                  "moments": {**asdict(self.moments), "whole_s": self.moments.healthy_s}}
         return {key: without_infinity(value) for key, value in plain.items()}
 
 
