@@ -65,6 +65,31 @@ def test_an_outage_longer_than_the_target_is_broken(cloud: Cloud) -> None:
     assert json.loads(again.stdout)["runs"][0]["changes"] == []
 
 
+def test_throttling_is_waited_for_and_is_no_outage(cloud: Cloud) -> None:
+    def throttle(prefix: str) -> None:
+        cloud.throttles = lambda method, path: path.startswith(prefix)
+
+    throttle("/")
+    with observe("--during", "sleep 6", "--job", "volume", "--job-pause", "1s") as process:
+        read_until(process, "throttled by the cloud")
+        throttle("none")
+        read_until(process, "running: sleep")
+        throttle("/volume")
+        read_until(process, "Cinder list is throttled")
+        subprocess.run(["sleep", "4"], check=True)
+        throttle("none")
+        out, err = process.communicate(timeout=120)
+    result = json.loads(out)
+    (row,) = (row for row in result["rows"] if row["path"] == "Cinder list")
+    assert (process.returncode, row["truth"], row["failed"], row["gap_upper_s"]) == (2, "unknown", 0, 0)
+    assert row["throttled"] >= 5
+    assert "Cinder list is not served" not in err
+    assert [(jobs["failed"], jobs["stuck"]) for jobs in result["jobs"]] == [(0, 0)]
+    assert {finding["where"] for finding in result["findings"]} == {"Cinder list", "volume job"}
+    assert "Dotted bars are throttled requests" in Path(result["folder"], "report.html").read_text()
+    assert cloud.names == ["debian"]
+
+
 def test_in_a_terminal_enter_sets_a_mark_and_ctrl_c_ends_with_a_report(cloud: Cloud) -> None:
     terminal, device = pty.openpty()
     with subprocess.Popen(["setsid", "--ctty", *COMMAND, "drill", "observe", *QUICK, "--read-only"],

@@ -10,7 +10,7 @@ import json
 import struct
 import threading
 import uuid
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
@@ -44,6 +44,8 @@ class Cloud:
         self.failing: set[str] = set()     # the kinds whose creation ends in the state error
         self.restores_half = False
         self.down = False
+        self.throttles: Callable[[str, str], bool] = lambda method, path: False
+        self.retry_after = "1"
         self.most_volumes = 10
         self.logins: list[Any] = []
         self.writes: list[str] = []
@@ -69,6 +71,8 @@ class Cloud:
         path, query = urlsplit(url).path, dict(parse_qsl(urlsplit(url).query))
         if self.down:
             return 503, {}
+        if self.throttles(method, path):
+            return 429, {}
         if path == "/v3/auth/tokens":
             return self._log_in(json.loads(content)["auth"])
         if path == "/compute/v2.1/":
@@ -200,6 +204,8 @@ def serving() -> Iterator[Cloud]:
                 data = body if isinstance(body, bytes) else json.dumps(body).encode()
             self.send_response(status)
             self.send_header("X-Subject-Token", "token")
+            if status == 429:
+                self.send_header("Retry-After", cloud.retry_after)
             self.send_header("Content-Length", str(len(data)))
             self.end_headers()
             self.wfile.write(data)

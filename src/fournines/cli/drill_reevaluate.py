@@ -9,7 +9,8 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from fournines.cli.drill import EXIT_CODES, leave_report, tell
+from fournines.cli.drill import leave_report
+from fournines.cli.drill.shared import EXIT_CODES, tell
 from fournines.cli.options import Json
 
 if TYPE_CHECKING:

@@ -28,13 +28,14 @@ class Observation:
 
 
 def plan_observation(cloud: str = "", options: ObserveOptions | None = None, *,
-                     region: str = "") -> Observation:
+                     region: str = "", on_notice: Notify = ignore) -> Observation:
     """Log in, discover the services and check the quotas. Creates nothing.
 
     ``cloud`` is a name in clouds.yaml. Without it, OS_CLOUD or the other OS_* variables count. Raises
     ``Refused`` if the credentials, the options or the quotas do not allow the run.
     """
     from fournines.drills.analysis.expectation import parse_from_outside
+    from fournines.drills.clients.throttling import describe_wait, reporting_waits
     from fournines.drills.outside.credentials import load_account
     from fournines.drills.outside.plan import check_choices
 
@@ -43,7 +44,8 @@ def plan_observation(cloud: str = "", options: ObserveOptions | None = None, *,
     for sentence in options.expect:
         parse_from_outside(sentence)
     account = load_account(cloud, region)
-    return Observation(account, signals.run(_plan(account, options), "nothing was created"))
+    with reporting_waits(lambda wait_s: on_notice(describe_wait(wait_s))):
+        return Observation(account, signals.run(_plan(account, options), "nothing was created"))
 
 
 async def _plan(account: Account, options: ObserveOptions) -> ObservePlan:

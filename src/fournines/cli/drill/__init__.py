@@ -19,8 +19,7 @@ from fournines.api.context import Opened, open_cluster
 from fournines.api.drilling import RUNS
 from fournines.cli.drill.jobs import JobClients, JobOption, JobPause, Jobs, Settle, job_options
 from fournines.cli.drill.observe import observe
-from fournines.cli.drill.shared import EXIT_CODES as EXIT_CODES
-from fournines.cli.drill.shared import CloudOption, RegionOption, RunsOption, print_result
+from fournines.cli.drill.shared import EXIT_CODES, CloudOption, RegionOption, RunsOption, print_result, tell
 from fournines.cli.options import Json, MaybeFile, SshConfig, ViaOption, duration
 from fournines.drills.model.jobs import JobOptions
 from fournines.drills.model.tenant import TenantOptions, TenantPath
@@ -281,8 +280,3 @@ def _series(selection: drilling.Selection, opened: Opened, runs: Path, yes: bool
 def leave_report(folder: Path) -> None:
     """Write a run's HTML report and print its path."""
     drilling.try_report(folder, tell)
-
-
-def tell(message: str) -> None:
-    """Print a progress message on stderr."""
-    print(message, file=sys.stderr)

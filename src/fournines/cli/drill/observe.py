@@ -11,7 +11,7 @@ import typer
 
 from fournines.api.drilling import RUNS
 from fournines.cli.drill.jobs import JobClients, JobOption, JobPause, Jobs, Settle, job_options
-from fournines.cli.drill.shared import CloudOption, RegionOption, RunsOption, print_result
+from fournines.cli.drill.shared import CloudOption, RegionOption, RunsOption, print_result, tell
 from fournines.cli.options import Json, duration
 from fournines.cluster.notation import Wrong, parse_duration
 from fournines.drills.model.outside import RAN_TO_ITS_END, ObserveOptions, Upload
@@ -112,7 +112,7 @@ def observe(
         job_options(jobs, job, settle, job_pause, job_clients), tuple(expect or ()))
     if junit is not None and not junit.parent.is_dir():
         raise FourninesError(f"{junit.parent} is not a directory", hint="choose another file for --junit")
-    planned = observing.plan_observation(cloud, options, region=region)
+    planned = observing.plan_observation(cloud, options, region=region, on_notice=tell)
     if dry_run and as_json:
         print(json.dumps(planned.plan.as_data(), indent=1))
         return 0

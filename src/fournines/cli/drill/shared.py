@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import sys
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, TypeAlias
 
@@ -19,6 +20,11 @@ CloudOption: TypeAlias = Annotated[str, typer.Option(
     "--os-cloud", metavar="NAME", help="The cloud in clouds.yaml, as for the openstack client.")]
 RegionOption: TypeAlias = Annotated[str, typer.Option(
     "--os-region-name", metavar="NAME", help="Its region, if not that of clouds.yaml or OS_REGION_NAME.")]
+
+
+def tell(message: str) -> None:
+    """Print a progress message on stderr."""
+    print(message, file=sys.stderr)
 
 
 def print_result(result: Result, as_json: bool) -> int:

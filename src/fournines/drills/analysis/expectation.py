@@ -121,6 +121,8 @@ def _of(seen: Seen, path: str) -> list[Row]:
 def _served(rows: Sequence[Row], limit_s: float) -> tuple[bool | None, str]:
     if not rows:
         return None, "no client took that path"
+    if throttled := next((row.path for row in rows if row.throttled), ""):
+        return None, f"{throttled} was throttled, so it is not known when it was served"
     if ended := next((row.path for row in rows if math.isinf(row.return_upper_s)), ""):
         return False, f"{ended} was not served at the end"
     if doubt := next((row.path for row in rows if _in_doubt(row)), ""):

@@ -66,6 +66,8 @@ class Row:
     """
     truths: tuple[bool | None, ...] = ()
     """Whether it met the target, for each of ``RESULTS``. Empty if the run has only one result."""
+    throttled: int = 0
+    """The requests that got status 429. They are not among ``failed``."""
 
     def as_data(self) -> dict[str, object]:
         """Plain data; JSON has no infinity, so a gap without an end has null as its upper bound."""
@@ -191,7 +193,8 @@ def _row_from_data(data: Data) -> Row:
         int(number(data, "slow")), _counted(data, "acknowledged"), _counted(data, "lost"),
         truth_of(data["truth"]), _seconds(data, "predicted_lower_s"), _seconds(data, "predicted_upper_s"),
         math.inf if data.get("first_success_s") == NEVER else _seconds(data, "first_success_s"),
-        tuple(truth_of(data[name]) for name in RESULTS if data.get(name)))
+        tuple(truth_of(data[name]) for name in RESULTS if data.get(name)),
+        int(number(data, "throttled")) if "throttled" in data else 0)
 
 
 def _bound(data: Data, key: str) -> float:
@@ -213,7 +216,7 @@ def row(measured: PathMeasure, acknowledged: int | None, lost: int | None, truth
     return_lower_s, return_upper_s = _bounds(measured.return_gap)
     return Row(measured.path, gap_lower_s, gap_upper_s, return_lower_s, return_upper_s, measured.resolution_s,
                measured.probes, measured.failed, measured.unknown, measured.slow, acknowledged, lost, truth,
-               first_success_s=measured.first_success_s)
+               first_success_s=measured.first_success_s, throttled=measured.throttled)
 
 
 def _bounds(gap: Gap | None) -> tuple[float, float]:

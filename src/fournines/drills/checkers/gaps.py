@@ -9,11 +9,14 @@ A gap's lower bound is the time between when its first and its last probe were d
 the end of the last good probe before it to the first end of a good probe after it, but a gap that the fault
 began is no older than the fault, or than a request that was in flight then. Good probes that are too few to
 show whether the path was served for ``SERVED_S`` end the lower bound, but not the upper one.
+
+A throttled probe shows nothing: it is no part of a gap, and it bounds none.
 """
 
 from __future__ import annotations
 
 import math
+from bisect import bisect_left
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from itertools import pairwise
@@ -58,6 +61,18 @@ class Gap:
 
 
 @dataclass(frozen=True, slots=True)
+class Unseen:
+    """A period between two good probes in which some were throttled, so that it may hide a gap."""
+
+    start_s: float
+    end_s: float
+    on_return: bool
+    """Whether its first throttled probe was due after the undo."""
+    is_open: bool = False
+    """Whether the run's end, and no good probe, ends it."""
+
+
+@dataclass(frozen=True, slots=True)
 class PathMeasure:
     """The measurements of one path. The counts cover the fault and the recovery."""
 
@@ -81,6 +96,11 @@ class PathMeasure:
     """The shorter gaps."""
     asked_to_the_end: bool = True
     """Whether the client sent probes until the run ended."""
+    throttled: int = 0
+    """Probes that a rate limit refused. They do not count as failed."""
+    throttled_before: bool = False
+    """Whether any of the baseline's probes was."""
+    unseen: tuple[Unseen, ...] = ()
 
     @property
     def gaps(self) -> tuple[Gap, ...]:
@@ -89,11 +109,13 @@ class PathMeasure:
 
     def during_fault(self) -> PathMeasure:
         """With only the gaps that began before the undo, each up to its end."""
-        return replace(self, return_gap=None, others=tuple(gap for gap in self.others if not gap.on_return))
+        return replace(self, return_gap=None, others=tuple(gap for gap in self.others if not gap.on_return),
+                       unseen=tuple(period for period in self.unseen if not period.on_return))
 
     def after_undo(self) -> PathMeasure:
         """With only the gaps that began after the undo."""
-        return replace(self, gap=None, others=tuple(gap for gap in self.others if gap.on_return))
+        return replace(self, gap=None, others=tuple(gap for gap in self.others if gap.on_return),
+                       unseen=tuple(period for period in self.unseen if period.on_return))
 
 
 @dataclass(slots=True)
@@ -119,7 +141,8 @@ def gaps(operations: Sequence[Operation], slow_s: float, timeline: Timeline | No
     """
     ordered = sorted(operations, key=lambda item: item.intended_s)
     due_s = [item.intended_s for item in ordered]
-    bad = [number for number, item in enumerate(ordered) if not good(item, slow_s)]
+    served = [number for number, item in enumerate(ordered) if good(item, slow_s)]
+    bad = [number for number, item in enumerate(ordered) if not good(item, slow_s) and not item.is_throttled]
     errors = [number for number in bad if ordered[number].outcome is not Outcome.OK]
     undo = next((number for number in bad if timeline and _after_undo(ordered[number], timeline, slow_s)),
                 len(ordered))
@@ -145,8 +168,10 @@ def gaps(operations: Sequence[Operation], slow_s: float, timeline: Timeline | No
     result = []
     for position, failures in enumerate(runs, 1):
         next_failure = runs[position].first if position < len(runs) else len(ordered)
-        good_before = ordered[failures.first - 1] if failures.first else None
-        good_after = ordered[failures.last + 1:next_failure]
+        earlier, later = bisect_left(served, failures.first), bisect_left(served, failures.last)
+        good_before = ordered[served[earlier - 1]] if earlier else None
+        until = max(later + 1, bisect_left(served, next_failure))   # all before that gap may be throttled
+        good_after = [ordered[number] for number in served[later:until]]
         result.append(_gap(good_before, failures.parts, good_after, on_return=failures.first >= undo,
                            injected_s=injected_s))
     return tuple(result)
@@ -229,6 +254,8 @@ def measure(operations: Sequence[Operation], timeline: Timeline, slow_s: float) 
                 if timeline.began_s <= item.intended_s < timeline.injected_s - slow_s]
     later = [item for item in operations if item.intended_s < timeline.ended_s
              and (item.done_s is None or item.done_s >= timeline.injected_s)]
+    answered = [item for item in baseline if not item.is_throttled]
+    throttled = sum(item.is_throttled for item in later)
     broken, healing = of_fault(found, timeline), of_return(found, timeline)
     gap, back = _longest(broken), _longest(healing)
     return PathMeasure(
@@ -238,10 +265,27 @@ def measure(operations: Sequence[Operation], timeline: Timeline, slow_s: float) 
         others=tuple(each for each in dict.fromkeys((*broken, *healing)) if each not in (gap, back)),
         asked_to_the_end=_asked_to_the_end(operations, timeline),
         resolution_s=_period_s(operations) + _worst_s(baseline, slow_s),
-        failed=sum(item.outcome is Outcome.FAIL for item in later),
+        failed=sum(item.outcome is Outcome.FAIL for item in later) - throttled,
         unknown=sum(item.outcome is Outcome.UNKNOWN for item in later),
         slow=sum(item.outcome is Outcome.OK and not good(item, slow_s) for item in later),
-        steady_before=_steady(baseline, slow_s))
+        steady_before=_steady(answered, slow_s), throttled=throttled,
+        throttled_before=len(answered) < len(baseline), unseen=_unseen(later, timeline, slow_s))
+
+
+def _unseen(operations: Sequence[Operation], timeline: Timeline, slow_s: float) -> tuple[Unseen, ...]:
+    found = []
+    served_s = timeline.injected_s
+    throttled_s = None   # when the first throttled probe since then was due
+    for item in sorted(operations, key=lambda item: item.intended_s):
+        if item.is_throttled and throttled_s is None:
+            throttled_s = item.intended_s
+        elif good(item, slow_s) and item.done_s is not None:
+            if throttled_s is not None:
+                found.append(Unseen(served_s, item.done_s, throttled_s >= timeline.healed_s))
+            served_s, throttled_s = item.done_s, None
+    if throttled_s is not None:
+        found.append(Unseen(served_s, timeline.ended_s, throttled_s >= timeline.healed_s, is_open=True))
+    return tuple(found)
 
 
 def _longest(found: Sequence[Gap]) -> Gap | None:
@@ -286,11 +330,15 @@ def recovered_within(measured: PathMeasure, limit_s: float, blocked_until_s: flo
     if doubt := _doubt(measured):
         return Verdict(question, None, doubt)
     seen = measured.gaps
-    if not seen:
-        return Verdict(question, True, f"no gap, at a resolution of {measured.resolution_s:.2f} s")
     if too_long := [gap for gap in seen if any(part.end_s - max(part.start_s, blocked_until_s) > limit_s
                                                for part in gap.certain)]:
         return Verdict(question, False, f"a gap of {_span(max(too_long, key=lambda gap: gap.lower_s))}")
+    unseen_s = max((each.end_s - max(each.start_s, blocked_until_s) for each in measured.unseen), default=0.0)
+    if unseen_s > limit_s:
+        return Verdict(question, None, f"it was throttled for up to {unseen_s:.0f} s, which could hide a gap")
+    if not seen:
+        resolution_s = max(measured.resolution_s, unseen_s)
+        return Verdict(question, True, f"no gap, at a resolution of {resolution_s:.2f} s")
     may_last_s = {gap: limit_s + max(0.0, blocked_until_s - gap.start_s) for gap in seen}
     widest = max(seen, key=lambda gap: gap.upper_s - may_last_s[gap])
     if widest.upper_s > may_last_s[widest]:
@@ -304,6 +352,8 @@ def recovered_by_itself(measured: PathMeasure) -> Verdict:
     if doubt := _doubt(measured):
         return Verdict(question, None, doubt)
     seen = measured.gaps
+    if any(period.is_open for period in measured.unseen):
+        return Verdict(question, None, "it was throttled, and not seen to be served afterwards")
     if endless := next((gap for gap in seen if math.isinf(gap.upper_s)), None):
         return Verdict(question, False, f"a gap of {_span(endless)}")
     widest = max(seen, key=lambda gap: gap.upper_s, default=None)
@@ -312,6 +362,8 @@ def recovered_by_itself(measured: PathMeasure) -> Verdict:
 
 def _doubt(measured: PathMeasure) -> str:
     """Why the measurement is inconclusive. Empty if it is not."""
+    if not measured.steady_before and measured.throttled_before:
+        return "it was throttled before the fault, and not seen to serve steadily"
     if not measured.steady_before:
         return "it was not serving steadily before the fault"
     if not measured.probes:

@@ -51,7 +51,7 @@ def images_kept(path: str, operations: Sequence[Operation], stored: Mapping[str,
         return Verdict(question, False, f"{len(wrong)} of {len(acknowledged)} are not", tuple(wrong[:SHOWN]))
     if not acknowledged:
         return Verdict(question, None, "no upload was acknowledged")
-    afterwards = [item for item in operations if item.intended_s >= healed_s]
+    afterwards = [item for item in operations if item.intended_s >= healed_s and not item.is_throttled]
     if not any(item.outcome is Outcome.OK for item in afterwards):
         return Verdict(question, False if afterwards else None,
                        "no upload after the undo was acknowledged" if afterwards

@@ -123,7 +123,7 @@ class Fixture:
         self._progress("uploading the guest image")
         image = await api.request("POST", "image", "/images",
                                   {"name": self._name, "disk_format": "raw", "container_format": "bare"})
-        await api.upload(image["id"], _chunks(Path(desired.image_file)))
+        await api.upload(image["id"], lambda: _chunks(Path(desired.image_file)))
         return str(image["id"])
 
     async def _flavors(self, name: str) -> list[Resource]:

@@ -15,6 +15,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict
 from typing import Any
 
+from fournines.drills.clients.throttling import describe_wait, reporting_waits
 from fournines.drills.model.settings import KeystoneSettings
 from fournines.drills.model.tenant import FixtureRequest, TenantSettings
 from fournines.errors import DrillError
@@ -103,4 +104,5 @@ async def _main(line: str) -> None:
 
 
 if __name__ == "__main__":
-    asyncio.run(_main(sys.stdin.readline()))
+    with reporting_waits(lambda wait_s: _emit(progress=describe_wait(wait_s))):
+        asyncio.run(_main(sys.stdin.readline()))

@@ -48,7 +48,8 @@ def job_of(event: Event) -> Job:
     return Job(str(event["kind"]), int(_number(event["number"])), _number(event["began_s"]),
                str(event["step"]), _number(event["step_began_s"]), str(event["seen"]),
                _maybe(event["ended_s"]), str(event["error"]), _maybe(event["failed_s"]),
-               str(event["slowest"]), _number(event["slowest_s"]), str(event["contents"]))
+               str(event["slowest"]), _number(event["slowest_s"]), str(event["contents"]),
+               _number(event.get("throttled_s", 0.0)))
 
 
 class HistoryWriter:

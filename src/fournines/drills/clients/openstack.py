@@ -7,12 +7,13 @@ import contextlib
 import re
 import socket
 import time
-from collections.abc import AsyncIterable, Mapping
+from collections.abc import AsyncIterable, Callable, Mapping
 from typing import Any, TypeAlias
 
 import httpx
 
 from fournines.drills.clients import trust
+from fournines.drills.clients.throttling import Patience
 from fournines.drills.clients.workloads.http import authenticate
 from fournines.drills.model.settings import KeystoneSettings
 
@@ -42,10 +43,13 @@ class Session:
     """Requests as one user in one project, to the account's endpoints or the catalog's internal ones.
 
     For ``connect_again_s``, a request is repeated if no connection could be made, so that nothing was sent.
+    After status 429 it is repeated for as long as ``patience`` lasts.
     """
 
-    def __init__(self, keystone: KeystoneSettings, connect_again_s: float = 0.0) -> None:
+    def __init__(self, keystone: KeystoneSettings, connect_again_s: float = 0.0,
+                 patience: Patience | None = None) -> None:
         self._keystone, self._connect_again_s = keystone, connect_again_s
+        self.patience = patience or Patience()
         tls = trust.of_account(keystone)
         direct = None if keystone.proxied else httpx.AsyncHTTPTransport(verify=tls, socket_options=_KEEPALIVE)
         self.web = httpx.AsyncClient(timeout=TIMEOUT, trust_env=keystone.proxied, verify=tls,
@@ -53,9 +57,13 @@ class Session:
         self._token = self._project = ""
         self._endpoints: dict[str, str] = {}
 
+    def clock_s(self) -> float:
+        """A clock for time limits, which does not count the waits after status 429."""
+        return time.monotonic() - self.patience.waited_s
+
     async def log_in(self) -> None:
         """Raises httpx.HTTPError."""
-        response = await authenticate(self.web, self._keystone)
+        response = await authenticate(self.web, self._keystone, self.patience)
         self._token = response.headers["X-Subject-Token"]
         self._project = response.json()["token"].get("project", {}).get("id", "")
         if self._keystone.endpoints is not None:
@@ -94,29 +102,34 @@ class Session:
         return headers
 
     async def request(self, method: str, service: str, path: str, body: object = None,
-                      query: Mapping[str, str] | None = None) -> Resource:
+                      query: Mapping[str, str] | None = None, *, timeout_s: float | None = None) -> Resource:
         """The response's JSON. Raises ``ApiError`` for an error status, and httpx.HTTPError."""
-        return _content(await self.send(method, service, path, body, query))
+        return _content(await self.send(method, service, path, body, query, timeout_s=timeout_s))
 
     async def send(self, method: str, service: str, path: str, body: object = None,
                    query: Mapping[str, str] | None = None, *, content: bytes | None = None,
-                   accept: str = "*/*") -> httpx.Response:
-        """One request with JSON or with ``content``, after a login if necessary. Raises like ``request``."""
+                   accept: str = "*/*", timeout_s: float | None = None) -> httpx.Response:
+        """One request with JSON or with ``content``, after a login if necessary.
+
+        Raises like ``request``, and TimeoutError if one attempt takes longer than ``timeout_s``.
+        """
         headers = {"Accept": accept}
         if content is not None:
             headers["Content-Type"] = "application/octet-stream"
 
         async def once() -> httpx.Response:
-            return await self.web.request(method, self.url(service, path), json=body, params=query or None,
-                                          content=content, headers={**self.headers(service), **headers})
+            async with asyncio.timeout(timeout_s):
+                return await self.web.request(
+                    method, self.url(service, path), json=body, params=query or None, content=content,
+                    headers={**self.headers(service), **headers})
 
         end_s = time.monotonic() + self._connect_again_s
         while True:
             try:
-                response = await once() if self._token else None
+                response = await self.patience.send(once) if self._token else None
                 if response is None or response.status_code == 401:
                     await self.log_in()
-                    response = await once()
+                    response = await self.patience.send(once)
                 return _checked(response)
             except (httpx.ConnectError, httpx.ConnectTimeout):
                 if time.monotonic() >= end_s:
@@ -138,11 +151,11 @@ class Session:
             await asyncio.sleep(POLL_S)
         return await self.request("GET", service, path, query=query)
 
-    async def upload(self, image: str, content: AsyncIterable[bytes]) -> None:
-        """Store the data of a queued image."""
+    async def upload(self, image: str, content: Callable[[], AsyncIterable[bytes]]) -> None:
+        """Store the data of a queued image. ``content`` is called for each attempt."""
         headers = {**self.headers("image"), "Content-Type": "application/octet-stream"}
-        _checked(await self.web.put(self.url("image", f"/images/{image}/file"), content=content,
-                                    headers=headers))
+        url = self.url("image", f"/images/{image}/file")
+        _checked(await self.patience.send(lambda: self.web.put(url, content=content(), headers=headers)))
 
     async def delete(self, service: str, path: str) -> None:
         """Delete a resource unless it is already gone."""
@@ -155,8 +168,8 @@ class Session:
     async def wait_for(self, service: str, kind: str, identity: str, status: str,
                        within_s: float) -> Resource:
         """Poll a server or a volume until it has ``status``, or is gone if that is ``deleted``."""
-        end_s, seen = time.monotonic() + within_s, "no response"
-        while time.monotonic() < end_s:
+        end_s, seen = self.clock_s() + within_s, "no response"
+        while self.clock_s() < end_s:
             try:
                 found: Resource = (await self.request("GET", service, f"/{kind}s/{identity}"))[kind]
             except (ApiError, httpx.HTTPError) as problem:
@@ -194,6 +207,8 @@ def describe(problem: Exception) -> str:
 def _checked(response: httpx.Response) -> httpx.Response:
     if response.is_error:
         request, text = response.request, " ".join(_MARKUP.sub(" ", response.text).split())[:300]
+        if response.status_code == httpx.codes.TOO_MANY_REQUESTS:
+            text = f"throttled for longer than the drill waits: {text}"
         raise ApiError(f"{request.method} {request.url.path}: status {response.status_code}: {text}",
                        response.status_code)
     return response

@@ -22,6 +22,7 @@ from pathlib import Path
 from typing import NoReturn
 
 from fournines.drills.clients.history import completed, invoked
+from fournines.drills.clients.throttling import describe_wait, reporting_waits
 from fournines.drills.clients.workloads.paths import tasks, workloads
 from fournines.drills.clients.workloads.workload import LOGIN_TIMEOUT_S, Emit, Reply, Workload
 from fournines.drills.model.jobs import PAUSE_JOBS, RESUME_JOBS, tag_of
@@ -34,6 +35,7 @@ AHEAD_OF_THE_CLUSTER = -15   # niceness: a starved client would measure its own 
 OUTPUT_BUFFER = 1 << 20      # 30 s of events, so that a slow runner does not block the clients
 MOST_SETTINGS = 1 << 24      # bytes; they may have a whole bundle of certificates
 LAST_PROBES_S = 15.0      # for the last probes; longer than any client's timeouts together
+START_TIMEOUT_S = LOGIN_TIMEOUT_S + LAST_PROBES_S
 FINISH_TIMEOUT_S = 240.0
 NO_TASKS: Mapping[Workload, asyncio.Event] = {}
 
@@ -47,14 +49,21 @@ def emit(event: Mapping[str, object]) -> None:
 
 async def start(workload: Workload, record: Emit | None = None) -> None:
     """Retry until the workload starts, and report each error. ``record`` replaces ``emit``."""
+    def report(error: str) -> None:
+        (record or emit)({"event": "waiting", "path": workload.path, "error": error})
+
+    def throttled(wait_s: float) -> None:
+        report(describe_wait(wait_s))
+        timeout.reschedule(time.monotonic() + wait_s + START_TIMEOUT_S)
+
     while True:
         try:
-            async with asyncio.timeout(LOGIN_TIMEOUT_S + LAST_PROBES_S):
-                await workload.start()
+            async with asyncio.timeout(START_TIMEOUT_S) as timeout:
+                with reporting_waits(throttled):
+                    await workload.start()
             return
         except Exception as problem:   # any error means that it is not served yet
-            error = f"{type(problem).__name__}: {problem}"
-            (record or emit)({"event": "waiting", "path": workload.path, "error": error})
+            report(f"{type(problem).__name__}: {problem}")
         await asyncio.sleep(START_RETRY_S)
 
 

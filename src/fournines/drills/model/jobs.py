@@ -85,6 +85,8 @@ class Job:
     slowest_s: float = 0.0
     contents: str = ""
     """``INTACT`` or ``OTHER_BYTES``, if it has read its data back."""
+    throttled_s: float = 0.0
+    """How long it has waited after status 429, including a wait that has not ended."""
 
     @property
     def name(self) -> str:

@@ -9,6 +9,9 @@ from enum import StrEnum
 
 from fournines.drills.model.jobs import Job
 
+THROTTLED = "status 429"
+"""The error of a request that the cloud's rate limit refused."""
+
 
 class Outcome(StrEnum):
     """The result of a request. An error that does not prove failure is ``UNKNOWN``."""
@@ -46,6 +49,11 @@ class Operation:
     def latency_s(self) -> float | None:
         """From when it was due until it ended."""
         return None if self.done_s is None else self.done_s - self.intended_s
+
+    @property
+    def is_throttled(self) -> bool:
+        """Whether a rate limit refused it, which shows neither service nor an outage."""
+        return self.outcome is Outcome.FAIL and self.error == THROTTLED
 
 
 @dataclass(frozen=True, slots=True)

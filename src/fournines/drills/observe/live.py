@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 
 from fournines.drills.clients.history import Event, job_of
 from fournines.drills.model.jobs import Job
+from fournines.drills.model.operation import THROTTLED
 from fournines.drills.model.outside import Mark
 from fournines.drills.model.settings import in_time_s
 
@@ -66,6 +67,11 @@ class LiveState:
 
     def _hear_request(self, path: str, due_s: float, done_s: float, error: str) -> None:
         state = self.paths.get(path, PathState())
+        if error == THROTTLED:
+            if state.error != THROTTLED:
+                self._on_change(f"{path} is throttled: {error}")
+            self.paths[path] = replace(state, requests=state.requests + 1, error=error)
+            return
         state = replace(state, requests=state.requests + 1, missed=state.missed + bool(error))
         if due_s >= state.newest_s:   # an older request that has timed out says nothing about now
             if error and state.down_since_s is None:

@@ -13,6 +13,7 @@ from urllib.parse import urlsplit
 import httpx
 
 from fournines.drills.clients.openstack import describe
+from fournines.drills.clients.throttling import Patience
 from fournines.drills.clients.workloads.http import authenticate, client_of
 from fournines.drills.model.settings import KeystoneSettings, listing_path
 from fournines.drills.outside.credentials import Account
@@ -98,6 +99,9 @@ async def _login(web: httpx.AsyncClient, account: Account) -> httpx.Response:
             raise Refused(f"Keystone at {url} refuses the credentials",
                           hint="check the password or the application credential, the user's domain, and "
                                "that the user has a role in the project") from None
+        if status == httpx.codes.TOO_MANY_REQUESTS:
+            raise Refused(f"Keystone at {url} throttles logins for longer than the drill waits",
+                          hint="try again later") from None
         raise Refused(f"{url} answers a login with status {status}",
                       hint="check that auth_url is Keystone's, and that it works") from None
     except httpx.HTTPError as problem:
@@ -182,21 +186,24 @@ async def _problem(web: httpx.AsyncClient, listing: Listing) -> str:
     """Why the listing does not work. Empty if it does."""
     origin = urlsplit(listing.url).netloc
     try:
-        response = await web.get(listing.url, headers=dict(listing.headers))
+        response = await Patience().send(lambda: web.get(listing.url, headers=dict(listing.headers)))
     except (httpx.HTTPError, httpx.InvalidURL) as problem:
         if reason := _untrusted(problem):
             return f"the certificate of {origin} is not trusted: {reason}"
         return f"{origin} cannot be reached: {describe(problem)}"
     if response.status_code == httpx.codes.FORBIDDEN:
         return "this user may not list anything there"
+    if response.status_code == httpx.codes.TOO_MANY_REQUESTS:
+        return f"{origin} throttles this user for longer than the drill waits"
     return "" if response.status_code == httpx.codes.OK else f"{origin} answers {response.status_code}"
 
 
 async def _compute_version(web: httpx.AsyncClient, url: str) -> str:
     """The microversion in Nova's range that is nearest to the clients' own. Empty if it names none."""
     version = _VERSION.search(url, len(url) - len(urlsplit(url).path))
+    root = f"{url[:version.end()] if version else url}/"
     try:
-        document = (await web.get(f"{url[:version.end()] if version else url}/")).json()["version"]
+        document = (await Patience().send(lambda: web.get(root))).json()["version"]
         oldest, newest = (tuple(map(int, document[key].split("."))) for key in ("min_version", "version"))
     except (httpx.HTTPError, KeyError, TypeError, ValueError):
         return ""

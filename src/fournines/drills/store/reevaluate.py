@@ -22,6 +22,7 @@ from fournines.drills.analysis.observed import Observed, observed_from_data
 from fournines.drills.analysis.prediction import derivation_of, predicted_for
 from fournines.drills.analysis.result import Result, Row
 from fournines.drills.analysis.spec import drill_from_data
+from fournines.drills.analysis.throttling import throttling_findings, without_held_up
 from fournines.drills.checkers.gaps import measure
 from fournines.drills.checkers.jobs import JobRow, JobRules, job_rows, job_verdicts, nothing_left
 from fournines.drills.checkers.majorities import View
@@ -70,6 +71,7 @@ def _evaluated(path: Path, observed: Observed, *, complete: bool) -> Result:
                                         predicted=predicted_for(record.spec))
     if busy := overloaded(observed.cpu_load, _too_long(record, rows, drill.slow_s), record.timeline):
         findings.append(busy)
+    findings += throttling_findings(rows, record.history.jobs)
     seen = Seen(rows, observed.redundancy or NEVER_SEEN, evidence.samples, evidence.timeline,
                 evidence.targets if evidence.silences else (),
                 [item for item in verdicts if item.question.startswith((SQL_BANK, IMAGES, OBJECTS))],
@@ -102,7 +104,8 @@ def _jobs(record: Record, evidence: Evidence, observed: Observed) -> tuple[list[
     else:
         disturbances = of_faults(evidence, record.injections, target_s, observed.redundancy)
     rules = JobRules(record.timeline, spec.settle_s, disturbances, has_return=evidence.injected)
-    return job_verdicts(jobs, rules), job_rows(jobs, rules)
+    jobs, of_held_up = without_held_up(jobs, rules)
+    return job_verdicts(jobs, rules) + of_held_up, job_rows(jobs, rules)
 
 
 def _too_long(record: Record, rows: Sequence[Row], slow_s: float) -> list[tuple[str, Window]]:

@@ -11,6 +11,7 @@ from rich.text import Text
 
 from fournines.cluster.timers.timer import shown
 from fournines.drills.model.jobs import TAG_PREFIX
+from fournines.drills.model.operation import THROTTLED
 from fournines.drills.observe.live import JobState, LiveState, PathState
 from fournines.drills.outside.plan import ObservePlan
 from fournines.report.console import BAD, DOUBTFUL, GOOD, QUIET, STRONG, line, seconds
@@ -80,7 +81,9 @@ def _paths(paths: Mapping[str, PathState], now_s: float) -> Table:
     table = _table("client path", "requests", "missed", "longest gap", "now")
     for path, state in paths.items():
         status, gap_s = Text(f"served in {seconds(state.latency_s)}", GOOD), state.longest_gap_s
-        if state.down_since_s is not None:
+        if state.error == THROTTLED:
+            status = Text("throttled", DOUBTFUL)
+        elif state.down_since_s is not None:
             gap_s = max(gap_s, now_s - state.down_since_s)
             status = Text(f"{state.error} for {now_s - state.down_since_s:.0f} s", BAD)
         table.add_row(path, str(state.requests), str(state.missed), f"{gap_s:.0f} s" if gap_s else "none",

@@ -152,18 +152,21 @@ def _path_panel(run: Recorded, view: RunView, number: int, axis: Axis, top_s: fl
     lines += _line("limit", _y(slow_s, top_s))
     gaps = "".join(_rect(axis, "gap", gap.start_s, gap.start_s + gap.lower_s) for gap in path.gaps)
     words = (f"{path.row.path}: {len(operations)} requests; "
-             + ", ".join(f"{len(kinds.get(kind, ()))} {said}" for kind, said in _SAID.items()))
+             + ", ".join(f"{len(kinds.get(kind, ()))} {said}" for kind, said in _SAID.items()
+                         if kind != "throttled" or kind in kinds))
     return Panel(path.row.path, _svg(HEIGHT, windows + gaps + lines + bars), words,
                  tuple(Mark(_y(level_s, top_s), _level(level_s)) for level_s in _decades(top_s)))
 
 
 _SAID = {"good": "answered in time", "slow": "answered too late", "unknown": "with an unknown outcome",
-         "failed": "refused"}
+         "failed": "refused", "throttled": "throttled"}
 
 
 def _kind(item: Operation, slow_s: float) -> str:
     if good(item, slow_s):
         return "good"
+    if item.is_throttled:
+        return "throttled"
     return {Outcome.OK: "slow", Outcome.FAIL: "failed", Outcome.UNKNOWN: "unknown"}[item.outcome]
 
 

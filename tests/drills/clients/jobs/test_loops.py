@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import asyncio
+import itertools
+import time
 import uuid
 from collections.abc import Callable, Mapping
 
@@ -75,6 +77,36 @@ async def test_a_job_succeeds_and_leaves_only_what_is_shared(cloud: Cloud, kind:
     assert not [name for name in cloud.names if name.startswith((f"{TAG}-{kind}-1", f"{TAG}-{kind}-2"))]
     assert await removed(cloud) == []
     assert cloud.names == []
+
+
+@pytest.mark.parametrize("kind", ["backup", "network"])
+async def test_a_throttled_job_and_its_removal_wait(cloud: Cloud, kind: str,
+                                                    monkeypatch: pytest.MonkeyPatch) -> None:
+    """Every other request is refused: logins, changes, polls and listings."""
+    monkeypatch.setattr("fournines.drills.clients.throttling.LEAST_WAIT_S", 0.01)
+    refusals = itertools.cycle((True, False))
+    cloud.throttles, cloud.retry_after = lambda method, path: next(refusals), "0"
+    job = (await run_until(cloud, kind, ended(1)))[1]
+    assert job.error == ""
+    assert job.throttled_s >= 0.1
+    assert await removed(cloud) == []
+    assert cloud.names == []
+
+
+async def test_a_poll_waits_for_longer_than_its_own_timeout(cloud: Cloud,
+                                                            monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("fournines.drills.clients.jobs.steps.POLL_TIMEOUT_S", 0.5)
+    polled_s: list[float] = []
+
+    def first_poll(method: str, path: str) -> bool:
+        if method == "GET":
+            polled_s.append(time.monotonic())
+        return method == "GET" and len(polled_s) == 1
+
+    cloud.throttles = first_poll
+    job = (await run_until(cloud, "volume", ended(1)))[1]
+    assert (job.error, job.throttled_s) == ("", 1.0)
+    assert polled_s[1] - polled_s[0] >= 1.0
 
 
 async def test_a_half_restored_volume_that_is_available_is_noticed(cloud: Cloud) -> None:

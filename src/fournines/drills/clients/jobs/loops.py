@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import itertools
+import math
 import time
 from collections.abc import Iterator, Sequence
 from dataclasses import asdict
@@ -14,6 +15,7 @@ from fournines.drills.clients.jobs.life_cycles import LIFE_CYCLES, Shared
 from fournines.drills.clients.jobs.removal import remove_tagged
 from fournines.drills.clients.jobs.steps import Steps
 from fournines.drills.clients.openstack import ApiError, Session, describe
+from fournines.drills.clients.throttling import Patience, reporting_waits
 from fournines.drills.clients.workloads.workload import Emit
 from fournines.drills.model.jobs import OVERDUE_S, Job, JobSettings
 from fournines.drills.model.settings import KeystoneSettings
@@ -29,7 +31,7 @@ class JobLoops:
     def __init__(self, keystone: KeystoneSettings, settings: JobSettings, tag: str, allowed: asyncio.Event,
                  emit: Emit) -> None:
         """No job starts while ``allowed`` is clear."""
-        self._api = Session(keystone, connect_again_s=CONNECT_AGAIN_S)
+        self._api = Session(keystone, CONNECT_AGAIN_S, Patience(math.inf))
         self._settings, self._tag, self._emit = settings, tag, emit
         self._shared = Shared(tag, settings.flavor)
         self._allowed = allowed
@@ -71,16 +73,17 @@ class JobLoops:
         """A job that fails has ended only once its owner has deleted all its resources."""
         life_cycle = LIFE_CYCLES[steps.job.kind]
         steps.begin("start")
-        try:
-            await life_cycle.run(steps, self._shared)
-        except (ApiError, httpx.HTTPError) as problem:
-            steps.fail(describe(problem))
-        except (KeyError, TypeError, ValueError) as problem:
-            steps.fail(f"unexpected response: {problem!r}")
-        if steps.job.error:
-            steps.begin("delete what is left")
-            await remove_tagged(self._api, steps.name, life_cycle.leaves,
-                                on_left=lambda left: steps.saw("; ".join(left)))
+        with reporting_waits(steps.throttled):
+            try:
+                await life_cycle.run(steps, self._shared)
+            except (ApiError, httpx.HTTPError) as problem:
+                steps.fail(describe(problem))
+            except (KeyError, TypeError, ValueError) as problem:
+                steps.fail(f"unexpected response: {problem!r}")
+            if steps.job.error:
+                steps.begin("delete what is left")
+                await remove_tagged(self._api, steps.name, life_cycle.leaves,
+                                    on_left=lambda left: steps.saw("; ".join(left)))
         steps.end()
 
 

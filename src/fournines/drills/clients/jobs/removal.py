@@ -6,7 +6,6 @@ import asyncio
 import contextlib
 import math
 import re
-import time
 from collections.abc import Callable, Sequence
 from urllib.parse import quote
 
@@ -33,10 +32,10 @@ async def remove_tagged(api: Session, tag: str, collections: Sequence[Collection
 
     ``on_left`` gets those sentences after each round that found any.
     """
-    began_s = time.monotonic()
+    began_s = api.clock_s()
     while left := await _delete_once(api, tag, collections):
         on_left(left)
-        waited_s = time.monotonic() - began_s
+        waited_s = api.clock_s() - began_s
         if waited_s > within_s:
             break
         await asyncio.sleep(POLL_S if waited_s < SLOW_AFTER_S else SLOW_POLL_S)

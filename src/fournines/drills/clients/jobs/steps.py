@@ -1,7 +1,7 @@
 """The steps that jobs are made of: create, wait and delete, with a record of each.
 
-A request that changes something is not repeated, so that an error shows. Polls are repeated, and have no time
-limit: the checks decide what took too long.
+A request that changes something is not repeated, so that an error shows. Polls and throttled requests are
+repeated, and have no time limit: the checks decide what took too long.
 """
 
 from __future__ import annotations
@@ -41,6 +41,9 @@ class Steps:
     def saw(self, seen: str) -> None:
         if seen != self.job.seen:
             self._update(replace(self.job, seen=seen))
+
+    def throttled(self, wait_s: float) -> None:
+        self._update(replace(self.job, seen="throttled", throttled_s=self.job.throttled_s + wait_s))
 
     def fail(self, reason: str) -> None:
         self._update(replace(self.job, error=f"{self.job.step}: {reason}", failed_s=time.monotonic()))
@@ -95,8 +98,7 @@ class Steps:
         """The resource, or None if the service did not answer."""
         collection = ref.collection
         try:
-            async with asyncio.timeout(POLL_TIMEOUT_S):
-                response = await self.api.request("GET", collection.service, ref.path)
+            response = await self.api.request("GET", collection.service, ref.path, timeout_s=POLL_TIMEOUT_S)
         except (ApiError, httpx.HTTPError, TimeoutError) as problem:
             if isinstance(problem, ApiError) and problem.status == httpx.codes.NOT_FOUND:
                 return {collection.status_field: DELETED}

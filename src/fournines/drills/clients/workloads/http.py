@@ -13,6 +13,7 @@ import httpx
 
 from fournines.drills.clients import trust
 from fournines.drills.clients.outcomes import HttpError, of_http_error, of_http_status
+from fournines.drills.clients.throttling import Patience
 from fournines.drills.clients.workloads.workload import (
     CONNECT_TIMEOUT_S,
     LOGIN_TIMEOUT_S,
@@ -113,14 +114,16 @@ async def log_in(web: httpx.AsyncClient, keystone: KeystoneSettings) -> str:
     return (await authenticate(web, keystone)).headers["X-Subject-Token"]
 
 
-async def authenticate(web: httpx.AsyncClient, keystone: KeystoneSettings) -> httpx.Response:
+async def authenticate(web: httpx.AsyncClient, keystone: KeystoneSettings,
+                       patience: Patience | None = None) -> httpx.Response:
     """Keystone's response to a login with the account's credentials. Raises httpx.HTTPError."""
     timeout = httpx.Timeout(max(LOGIN_TIMEOUT_S, web.timeout.read or 0.0), connect=web.timeout.connect)
-    answer = await web.post(f"{keystone.url}/v3/auth/tokens", json={"auth": credentials(keystone)},
-                            timeout=timeout)
+    answer = await (patience or Patience()).send(lambda: web.post(
+        f"{keystone.url}/v3/auth/tokens", json={"auth": credentials(keystone)}, timeout=timeout))
     if answer.status_code == httpx.codes.UNAUTHORIZED and keystone.fallback_user:
-        return await authenticate(web, replace(keystone, user=keystone.fallback_user,
-                                               password=keystone.fallback_password, fallback_user=""))
+        fallback = replace(keystone, user=keystone.fallback_user, password=keystone.fallback_password,
+                           fallback_user="")
+        return await authenticate(web, fallback, patience)
     answer.raise_for_status()
     return answer
 

@@ -16,6 +16,7 @@ from urllib.parse import urlencode
 import httpx
 
 from fournines.drills.clients.outcomes import of_http_status
+from fournines.drills.clients.throttling import Patience
 from fournines.drills.clients.workloads.http import Token, client, unanswered
 from fournines.drills.clients.workloads.stored_data import (
     AT_ONCE,
@@ -134,14 +135,14 @@ class ImageWorkload:
         if not ids:
             return ImageState.MISSING
         # An image whose upload never finished has no data, and answers with the status of a stored one.
-        download = self._request("GET", f"/{ids[0]}/file", wait_s=READ_BACK_S)
+        download = self._patiently("GET", f"/{ids[0]}/file")
         return await final_state(download, content_of(self.run, value), STORED)
 
     async def _listed(self, prefix: str, *, exactly: bool = False) -> AsyncIterator[tuple[str, str]]:
         """The ID and name of every image with that prefix. Raises httpx.HTTPError, KeyError or ValueError."""
         page = f"?{urlencode({'name': prefix})}" if exactly else "?limit=100&sort=created_at:desc"
         while page:
-            answer = await self._request("GET", page, wait_s=READ_BACK_S)
+            answer = await self._patiently("GET", page)
             answer.raise_for_status()
             data = answer.json()
             for item in data["images"]:
@@ -155,12 +156,16 @@ class ImageWorkload:
         async def remove(image: str) -> None:
             async with gate:
                 with contextlib.suppress(httpx.HTTPError):   # the next drill removes it
-                    await self._request("DELETE", f"/{image}")
+                    await self._patiently("DELETE", f"/{image}")
 
         await asyncio.gather(*map(remove, images))
 
     def _name(self, value: str) -> str:
         return f"{self.tag}-upload-{value}" if self.tag else f"{PREFIX} {self.run} {value}"
+
+    async def _patiently(self, method: str, what: str) -> httpx.Response:
+        """A request that is no probe, and may be slow or throttled."""
+        return await Patience(READ_BACK_S).send(lambda: self._request(method, what, wait_s=READ_BACK_S))
 
     async def _request(self, method: str, what: str, *, json: object = None, content: bytes | None = None,
                        headers: dict[str, str] | None = None, wait_s: float = 0.0) -> httpx.Response:

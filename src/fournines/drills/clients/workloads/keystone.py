@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 
 import httpx
 
+from fournines.drills.clients.throttling import Patience
 from fournines.drills.clients.workloads.http import Token, ask, client, credentials
 from fournines.drills.clients.workloads.workload import Reply
 from fournines.drills.model.settings import KeystoneSettings
@@ -35,15 +36,22 @@ class KeystoneWorkload:
         await self._token.log_in(self.web, self.settings)
         if self.settings.auth is not None:
             self._exchanges = "scope" in self.settings.auth
-            self._exchanges &= (await self.attempt("")).error not in ("status 401", "status 403")
+            tried = await Patience().send(lambda: self.web.post(self._url, json=self._body()))
+            self._exchanges &= tried.status_code not in (httpx.codes.UNAUTHORIZED, httpx.codes.FORBIDDEN)
 
-    async def attempt(self, value: str) -> Reply:
-        """See ``workload.Workload``."""
+    @property
+    def _url(self) -> str:
+        return f"{self.settings.url}/v3/auth/tokens"
+
+    def _body(self) -> dict[str, object]:
         auth = credentials(self.settings)
         if self._exchanges:
             auth = {**auth, "identity": {"methods": ["token"], "token": {"id": self._token.value}}}
-        reply = await ask(self.web, "POST", f"{self.settings.url}/v3/auth/tokens", CREATED,
-                          body={"auth": auth})
+        return {"auth": auth}
+
+    async def attempt(self, value: str) -> Reply:
+        """See ``workload.Workload``."""
+        reply = await ask(self.web, "POST", self._url, CREATED, body=self._body())
         self._token.refused(reply, httpx.codes.NOT_FOUND)   # Keystone's status for an invalid token here
         return reply
 

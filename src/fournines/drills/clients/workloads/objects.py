@@ -14,6 +14,7 @@ from urllib.parse import quote
 import httpx
 
 from fournines.drills.clients.outcomes import of_http_status
+from fournines.drills.clients.throttling import Patience
 from fournines.drills.clients.workloads.http import Token, client, unanswered
 from fournines.drills.clients.workloads.stored_data import (
     AT_ONCE,
@@ -58,7 +59,8 @@ class ObjectWorkload:
         """Log in, and create the container unless it exists."""
         project = (await self._token.log_in(self.web, self.keystone)).json()["token"]["project"]["id"]
         self._container = f"{self.url}/{self.tag}" if self.tag else f"{self.url}/v1/AUTH_{project}/{PREFIX}"
-        (await self.web.put(self._container, headers={"X-Auth-Token": self._token.value})).raise_for_status()
+        headers = {"X-Auth-Token": self._token.value}
+        (await Patience().send(lambda: self.web.put(self._container, headers=headers))).raise_for_status()
 
     async def attempt(self, value: str) -> Reply:
         """The upload is acknowledged when two replicas are written. ``result`` describes the download."""
@@ -94,14 +96,14 @@ class ObjectWorkload:
         await self.web.aclose()
 
     async def _check(self, value: str) -> ImageState:
-        download = self._request("GET", value, wait_s=READ_BACK_S)
+        download = self._patiently("GET", value)
         state = await final_state(download, content_of(self.run, value), NOT_FOUND)
         self.emit({"event": "object", "path": self.path, "value": value, "state": state.value})
         return state
 
     async def _remove(self, value: str) -> None:
         with contextlib.suppress(httpx.HTTPError):   # it expires
-            await self._request("DELETE", value)
+            await self._patiently("DELETE", value)
 
     async def _retire(self, value: str) -> bool:
         """Record the state of one upload and delete it. False if it could not be read."""
@@ -109,6 +111,10 @@ class ObjectWorkload:
             return False
         await self._remove(value)
         return True
+
+    async def _patiently(self, method: str, value: str) -> httpx.Response:
+        """A request that is no probe, and may be slow or throttled."""
+        return await Patience(READ_BACK_S).send(lambda: self._request(method, value, wait_s=READ_BACK_S))
 
     async def _request(self, method: str, value: str, content: bytes | None = None,
                        wait_s: float = 0.0) -> httpx.Response:

@@ -82,14 +82,17 @@ class TransferWorkload:
 
         image = await self._api.request("POST", "image", "/images", {
             "name": self._name, "disk_format": "raw", "container_format": "bare"})
-        await self._api.upload(image["id"], slowly())
+        await self._api.upload(image["id"], slowly)
         return str(image["id"])
 
     async def _download(self, image: str) -> bool:
         """Whether the bytes are those that were uploaded."""
         count, intact = 0, True
-        async with self._api.web.stream("GET", self._api.url("image", f"/images/{image}/file"),
-                                        headers=self._api.headers("image")) as response:
+        api = self._api
+        request = api.web.build_request("GET", api.url("image", f"/images/{image}/file"),
+                                        headers=api.headers("image"))
+        response = await api.patience.send(lambda: api.web.send(request, stream=True))
+        async with contextlib.aclosing(response):
             response.raise_for_status()
             async for chunk in response.aiter_bytes(CHUNK):
                 intact &= chunk == self._chunk(count)
