@@ -7,6 +7,7 @@ use the real services.
 from __future__ import annotations
 
 import json
+import re
 import struct
 import threading
 import uuid
@@ -35,6 +36,16 @@ def qcow2_of(disk: bytes) -> bytes:
     return b"".join(part.ljust(size, b"\0") for part in (header, l1_table, l2_table)) + disk
 
 
+def _matches(resource: dict[str, Any], key: str, value: str) -> bool:
+    if (resource["kind"], key) == ("servers", "name"):
+        return bool(re.search(value, resource["name"]))
+    return bool(resource.get(key) == value)
+
+
+def _wrapper(kind: str) -> str:
+    return kind.removeprefix("os-").replace("-", "_")[:-1]
+
+
 class Cloud:
     def __init__(self) -> None:
         self.url = ""
@@ -47,6 +58,8 @@ class Cloud:
         self.throttles: Callable[[str, str], bool] = lambda method, path: False
         self.retry_after = "1"
         self.most_volumes = 10
+        self.disk_gib = 1                  # of the only flavor
+        self.has_routers = True
         self.logins: list[Any] = []
         self.writes: list[str] = []
         self.lock = threading.Lock()
@@ -90,7 +103,12 @@ class Cloud:
             self.writes.append(f"{method} {path}")
         kind, identity, action = (*path.replace("/lbaas", "").split("/")[3:], "", "")[:3]
         if kind == "flavors":
-            return 200, {"flavors": [{"id": "small", "name": "small", "ram": 64, "vcpus": 1, "disk": 1}]}
+            flavor = {"id": "small", "name": "small", "ram": 64, "vcpus": 1, "disk": self.disk_gib}
+            return 200, {"flavors": [flavor]}
+        if kind in ("routers", "floatingips") and not self.has_routers:
+            return 404, {}
+        if kind == "servers" and method == "POST" and not identity:
+            return self._boot(json.loads(content)["server"])
         if identity in ("", "detail"):
             return self._list(kind, query) if method == "GET" else self._create(kind, json.loads(content))
         if identity not in self.resources:
@@ -120,7 +138,9 @@ class Cloud:
         owner = query.pop("owner", "") or query.pop("project_id", "")
         listed = [resource for resource in self.resources.values()
                   if resource["kind"] == kind and owner in ("", resource["owner"])
-                  and all(resource.get(key) == value for key, value in query.items())]
+                  and all(_matches(resource, key, value) for key, value in query.items())]
+        if kind == "os-keypairs":
+            return 200, {"keypairs": [{"keypair": keypair} for keypair in listed]}
         following = [{"rel": "next", "href": f"http://elsewhere.invalid/{kind}?marker={start + PAGE}"}]
         if kind == "images":
             return 200, {kind: listed}
@@ -128,14 +148,44 @@ class Cloud:
                      f"{kind}_links": following if listed[start + PAGE:] else []}
 
     def _create(self, kind: str, body: dict[str, Any]) -> Answer:
-        attributes = body.get(kind[:-1], body)
+        attributes = body.get(_wrapper(kind), body)
+        defaults = {"os-keypairs": {"id": attributes.get("name")},
+                    "security-groups": {"security_group_rules": []}}
+        attributes |= defaults.get(kind, {})
+        if kind == "security-group-rules":
+            return 201, {}
         resource = self.add(kind, **attributes)
         source = attributes.get("imageRef") or attributes.get("volume_id")
         self.data[resource["id"]] = self.data.get(source, b"")
         return 201, self._wrapped(resource)
 
+    def add_provider_network(self, name: str, **attributes: object) -> dict[str, Any]:
+        """Its servers get the address 127.0.0.1."""
+        network = self.add("networks", name=name, owner="admin", **{"shared": True, **attributes})
+        subnet = self.add("subnets", name=name, owner="admin", network_id=network["id"], enable_dhcp=True)
+        network["subnets"] = [subnet["id"]]
+        return network
+
+    def _boot(self, attributes: dict[str, Any]) -> Answer:
+        roots = attributes.get("block_device_mapping_v2", ())
+        if not roots and not self.disk_gib:
+            return 403, {"message": "Only volume-backed servers are allowed for flavors with zero disk."}
+        if any(self.resources[root["uuid"]]["status"] != "available" for root in roots):
+            return 400, {"message": "the volume is not available"}
+        image = "" if roots else {"id": attributes["imageRef"]}
+        server = self.add("servers", tenant_id=PROJECT, image=image, **attributes)
+        for root in roots:
+            self.resources[root["uuid"]].update(status="in-use", server=server["id"],
+                                                part_of=root["delete_on_termination"] and server["id"])
+        self.add("ports", name="", device_id=server["id"], part_of=server["id"],
+                 network_id=attributes["networks"][0]["uuid"],
+                 fixed_ips=[{"ip_address": "::1"}, {"ip_address": "127.0.0.1"}])
+        return 202, self._wrapped(server)
+
     def _wrapped(self, resource: dict[str, Any]) -> object:
-        return dict(resource) if resource["kind"] == "images" else {resource["kind"][:-1]: dict(resource)}
+        if resource["kind"] == "images":
+            return dict(resource)
+        return {_wrapper(resource["kind"]): dict(resource)}
 
     def _show(self, resource: dict[str, Any]) -> Answer:
         shown = self._wrapped(resource)
@@ -150,12 +200,12 @@ class Cloud:
         identity = resource["id"]
         users = [other for other in self.resources.values()
                  if identity in (other.get("volume_id"), other.get("device_id"), other.get("network_id"))
-                 and other["kind"] in ("snapshots", "ports")]
+                 and other["kind"] in ("snapshots", "ports") and other.get("part_of") != identity]
         if users or resource["status"] in ("creating", "in-use"):
             return 400, {"message": "busy or in use"}
         del self.resources[identity]
         for other in list(self.resources.values()):
-            if other.get("network_id") == identity:
+            if identity in (other.get("network_id"), other.get("part_of")):
                 del self.resources[other["id"]]
             if other.get("server") == identity:
                 other["status"] = "available"

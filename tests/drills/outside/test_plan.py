@@ -49,6 +49,34 @@ def test_the_volume_has_a_sector_for_each_write_of_a_day() -> None:
     assert "floating IPs" in plan.unchecked   # the simulated Neutron shows no quota
 
 
+def test_boot_volumes_count_and_a_provider_network_needs_no_router(cloud: Cloud) -> None:
+    cloud.disk_gib = 0
+    cloud.add("images", name="debian", disk_format="qcow2", virtual_size=(3 << 30) + 1)
+    cloud.add_provider_network("campus")
+    options = ObserveOptions(instance=INSTANCE, network="campus",
+                             jobs=JobOptions(frozenset({JobKind.SERVER})))
+    creates = plan_observation("prod", options).plan.creates
+    assert (creates["volumes"], creates["GiB of volumes"]) == (4, 4 + 1 + 1 + 1)
+    assert not {"networks", "subnets", "routers", "floating IPs"} & set(creates)
+    cloud.most_volumes = 4
+    with pytest.raises(Refused, match="needs 4 more volumes"):
+        plan_observation("prod", options)
+
+
+def test_with_a_network_the_network_job_runs_only_if_it_is_named(cloud: Cloud) -> None:
+    cloud.add_provider_network("campus")
+    plan = plan_observation("prod", ObserveOptions(network="campus", jobs=JobOptions())).plan
+    assert "networks" not in plan.creates
+    assert "--job network" in plan.left_out["network job"]
+    named = ObserveOptions(network="campus", jobs=JobOptions(frozenset({JobKind.NETWORK})))
+    assert plan_observation("prod", named).plan.creates["routers"] == 1
+
+
+def test_an_unknown_network_is_refused() -> None:
+    with pytest.raises(Refused, match="0 networks named campus"):
+        plan_observation("prod", ObserveOptions(instance=INSTANCE, network="campus"))
+
+
 def test_a_full_quota_is_refused(cloud: Cloud) -> None:
     backups = ObserveOptions(jobs=JobOptions(frozenset({JobKind.BACKUP})))
     cloud.most_volumes = 3
@@ -76,6 +104,8 @@ def test_an_unknown_region_is_refused() -> None:
     (ObserveOptions(interval_s=10.0), "cannot show a gap of 30 s"),
     (ObserveOptions(slow_s=9.0), "given up after 5 s"),
     (ObserveOptions(external_network="public"), "describe a new instance"),
+    (ObserveOptions(network="campus"), "for an instance, or for the jobs"),
+    (ObserveOptions(instance=INSTANCE, network="campus", external_network="public"), "a fixed address"),
     (ObserveOptions(expect=("within 5s the cluster is healthy",)), "a tenant cannot check")])
 def test_options_that_cannot_work_are_refused_before_a_login(cloud: Cloud, options: ObserveOptions,
                                                              message: str) -> None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -54,8 +54,7 @@ async def _plan(account: Account, options: ObserveOptions) -> ObservePlan:
     from fournines.drills.outside.plan import plan_of
     from fournines.drills.outside.quotas import check_quotas
 
-    plan = plan_of(await discover(account), options, may_ping=may_ping())
-    return replace(plan, unchecked=tuple(await check_quotas(plan.cloud, plan.creates, plan.flavors)))
+    return await check_quotas(plan_of(await discover(account), options, may_ping=may_ping()))
 
 
 def observe(planned: Observation, *, runs: str | Path = RUNS, on_notice: Notify = ignore,

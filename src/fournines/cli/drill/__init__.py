@@ -57,7 +57,8 @@ WatchOption: TypeAlias = Annotated[str, typer.Option(
     "--watch", metavar="TIME", help="How long the fault lasts, such as 90s. Each drill has a default.")]
 _Server: TypeAlias = Annotated[str, typer.Option(
     "--server", metavar="NAME", rich_help_panel=_TENANT,
-    help="Watch this existing instance at its floating IP, instead of creating one.")]
+    help="Watch this existing instance instead of creating one, at its floating IP or its address on a "
+         "shared or external network.")]
 _SshKey: TypeAlias = Annotated[Path | None, typer.Option(
     "--ssh-key", metavar="FILE", rich_help_panel=_TENANT, help="The private key for --server.")]
 _SshUser: TypeAlias = Annotated[str, typer.Option(

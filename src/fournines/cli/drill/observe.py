@@ -19,7 +19,7 @@ from fournines.drills.model.tenant import TenantOptions, TenantPath
 from fournines.errors import FourninesError, Interrupted
 
 SHORTEST_INTERVAL_S = 0.1
-_RATES, _INSTANCE = "Load", "An instance's floating IP and volume"
+_RATES, _INSTANCE = "Load", "An instance's network and volume"
 
 
 class Skip(StrEnum):
@@ -38,13 +38,19 @@ _Image: TypeAlias = Annotated[str, _of_instance(
     "--image", "NAME", "Create an instance from this image, with a router, a floating IP and a volume. Its "
                        "security group admits ICMP and SSH from anywhere.")]
 _Flavor: TypeAlias = Annotated[str, _of_instance(
-    "--flavor", "NAME", "The flavor for --image, and for the jobs' servers.")]
+    "--flavor", "NAME", "The flavor for --image, and for the jobs' servers. Without a disk, they boot from a "
+                        "volume.")]
 _SshUser: TypeAlias = Annotated[str, _of_instance(
     "--ssh-user", "USER", "The login name in the instance, with passwordless sudo.")]
 _External: TypeAlias = Annotated[str, _of_instance(
     "--external-network", "NAME", "Where its floating IP comes from. Default: public, or else the first.")]
+_Network: TypeAlias = Annotated[str, _of_instance(
+    "--network", "NAME", "Use this existing network, such as a provider network, for the instance and the "
+                         "jobs. No router or floating IP is created: this host must reach its fixed "
+                         "addresses.")]
 _Server: TypeAlias = Annotated[str, _of_instance(
-    "--server", "NAME", "Watch this existing instance at its floating IP instead.")]
+    "--server", "NAME", "Watch this existing instance instead, at its floating IP or its address on a shared "
+                        "or external network.")]
 _SshKey: TypeAlias = Annotated[Path | None, _of_instance(
     "--ssh-key", "FILE", "The private key for --server.")]
 _Device: TypeAlias = Annotated[str, _of_instance(
@@ -79,8 +85,9 @@ def observe(
     skip: Annotated[list[Skip] | None, typer.Option(
         "--skip", rich_help_panel=_RATES, help="Leave out a path that writes. May be repeated.")] = None,
     image: _Image = "", flavor: _Flavor = "", ssh_user: _SshUser = "", external_network: _External = "",
-    server: _Server = "", ssh_key: _SshKey = None, volume_device: _Device = "", jobs: Jobs = False,
-    job: JobOption = None, settle: Settle = "", job_pause: JobPause = "", job_clients: JobClients = None,
+    network: _Network = "", server: _Server = "", ssh_key: _SshKey = None, volume_device: _Device = "",
+    jobs: Jobs = False, job: JobOption = None, settle: Settle = "", job_pause: JobPause = "",
+    job_clients: JobClients = None,
 ) -> int:
     """Measure what a tenant sees of any OpenStack cloud, during an upgrade or while you pull a cable.
 
@@ -109,7 +116,7 @@ def observe(
         duration("--within", within, "1h"), during, duration("--watch", watch, "24h") if watch else None,
         _interval_s(interval), duration("--slow", slow, "1m"), read_only,
         frozenset(upload for upload in Upload if upload in skipped), instance, external_network,
-        job_options(jobs, job, settle, job_pause, job_clients), tuple(expect or ()))
+        job_options(jobs, job, settle, job_pause, job_clients), tuple(expect or ()), network)
     if junit is not None and not junit.parent.is_dir():
         raise FourninesError(f"{junit.parent} is not a directory", hint="choose another file for --junit")
     planned = observing.plan_observation(cloud, options, region=region, on_notice=tell)

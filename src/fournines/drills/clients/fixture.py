@@ -16,8 +16,18 @@ from collections.abc import AsyncIterator, Callable
 from dataclasses import replace
 from pathlib import Path
 
+from fournines.drills.clients.addresses import address_of
 from fournines.drills.clients.jobs.removal import remove_tagged
 from fournines.drills.clients.openstack import POLL_S, ApiError, Resource, Session
+from fournines.drills.clients.server_parts import (
+    boot_volume_gib,
+    boot_volume_name,
+    booting_from,
+    find_flavor,
+    find_image,
+    find_network,
+    needs_boot_volume,
+)
 from fournines.drills.model.tenant import FixtureRequest, TenantSettings
 
 NAME = "fournines-drills"
@@ -25,6 +35,7 @@ SUBNET = "10.254.254.0/24"
 FLAVOR = {"ram": 128, "vcpus": 1, "disk": 1}
 CREATE_S = 600.0
 SSH_PORT = 22
+IMAGE_KEY = "fournines-image"
 
 
 class Fixture:
@@ -36,21 +47,28 @@ class Fixture:
         self._name = name
 
     async def prepare(self, desired: FixtureRequest) -> TenantSettings:
-        """The IDs, the floating IP and the volume's device. Raises ``ApiError`` or httpx.HTTPError."""
+        """The IDs, the instance's address and the volume's device. Raises ``ApiError`` or httpx.HTTPError."""
         found = TenantSettings()
+        network = await find_network(self._tenant, desired.network) if desired.network else None
         if desired.server:
-            server = await self._id_of(desired.server)
-            found = replace(found, server_id=server, address=await self._address_of(server, desired.server))
+            found = await self._users_server(desired.server, network)
         if desired.template or desired.instance:
-            found = replace(found, image_id=await self._image(desired), flavor_id=await self._flavor(desired),
-                            network_id=await self._network())
+            image, flavor = await self._image(desired), await self._flavor(desired)
+            found = replace(found, image_id=image["id"], flavor_id=flavor["id"],
+                            boot_volume_gib=boot_volume_gib(image) if needs_boot_volume(flavor) else 0,
+                            network_id=network["id"] if network else await self._network())
         elif desired.small_flavor:
-            found = replace(found, flavor_id=await self._flavor(desired))
+            found = replace(found, flavor_id=(await self._flavor(desired))["id"])
         if desired.instance:
-            external = await self._router(found.network_id, desired.external_network)
-            server = await self._server(found, desired.public_key)
-            found = replace(found, server_id=server, address=await self._floating_ip(server, external))
-            await self._await_ssh(found.address)   # a guest that is still booting may miss a new disk
+            if network is None:
+                external = await self._router(found.network_id, desired.external_network)
+                server = await self._server(found, desired.public_key)
+                address = await self._floating_ip(server, external)
+            else:
+                server = await self._server(found, desired.public_key, network)
+                address = await address_of(self._tenant, server, self._name, network)
+            found = replace(found, server_id=server, server_name=self._name, address=address)
+            await self._await_ssh(address)   # a guest that is still booting may miss a new disk
             if desired.volume:
                 found = replace(found, device=await self._volume(server))
         return found
@@ -85,60 +103,47 @@ class Fixture:
             "POST", "network", f"/{kind}s", {_key(kind): {"name": self._name, **attributes}}))[_key(kind)]
         return created
 
-    async def _id_of(self, server: str) -> str:
-        """The ID of a user's instance."""
+    async def _users_server(self, name: str, network: Resource | None) -> TenantSettings:
         async def listed(**query: str) -> list[Resource]:
             projects = {} if self._admin is self._tenant else {"all_tenants": "1"}
             found = await self._admin.get("compute", "/servers/detail", **projects, **query)
-            return [each for each in found["servers"] if server in (each["id"], each["name"])]
+            return [each for each in found["servers"] if name in (each["id"], each["name"])]
 
-        servers = await listed(uuid=server) or await listed(name=server)
+        servers = await listed(uuid=name) or await listed(name=name)
         if len(servers) != 1:
-            raise ApiError(f"{len(servers)} servers are named {server}: give its ID to --server" if servers
-                           else f"there is no server {server}: see `openstack server list --all-projects`")
-        return str(servers[0]["id"])
+            raise ApiError(f"{len(servers)} servers are named {name}: give its ID to --server" if servers
+                           else f"there is no server {name}: see `openstack server list --all-projects`")
+        (server,) = servers
+        is_listed = server["tenant_id"] == await self._tenant.project()
+        return TenantSettings(server_id=server["id"], server_name=server["name"] if is_listed else "",
+                              address=await address_of(self._admin, server["id"], name, network))
 
-    async def _address_of(self, server_id: str, server: str) -> str:
-        """Its floating IP."""
-        ports = (await self._admin.get("network", "/ports", device_id=server_id))["ports"]
-        for port in ports:
-            found = await self._admin.get("network", "/floatingips", port_id=port["id"])
-            if found["floatingips"]:
-                return str(found["floatingips"][0]["floating_ip_address"])
-        raise ApiError(f"the server {server} has no floating IP: see `openstack server add floating ip`")
-
-    async def _image(self, desired: FixtureRequest) -> str:
+    async def _image(self, desired: FixtureRequest) -> Resource:
         api = self._tenant
         if desired.image:
-            images = ((await api.get("image", "/images", name=desired.image))["images"]
-                      or (await api.get("image", "/images", id=desired.image))["images"])
-            if len(images) != 1:
-                raise ApiError(f"the project sees {len(images)} images named {desired.image}: make "
-                               "one public, and give its ID to --image")
-            return str(images[0]["id"])
+            return await find_image(api, desired.image)
         for image in await self._named("image", "images"):
             if image["status"] == "active":
-                return str(image["id"])
+                return image
             await self._delete("image", "images", image)   # an interrupted upload
         self._progress("uploading the guest image")
         image = await api.request("POST", "image", "/images",
                                   {"name": self._name, "disk_format": "raw", "container_format": "bare"})
         await api.upload(image["id"], lambda: _chunks(Path(desired.image_file)))
-        return str(image["id"])
+        return await api.get("image", f"/images/{image['id']}")   # now with its size
 
     async def _flavors(self, name: str) -> list[Resource]:
         listed = (await self._tenant.get("compute", "/flavors"))["flavors"]
         return [flavor for flavor in listed if name in (flavor["id"], flavor["name"])]
 
-    async def _flavor(self, desired: FixtureRequest) -> str:
-        if existing := await self._flavors(desired.flavor or self._name):
-            return str(existing[0]["id"])
-        if desired.flavor:
-            raise ApiError(f"the project sees no flavor {desired.flavor}: see `openstack flavor list`")
-        self._progress("creating the drills' flavor")
-        created = await self._admin.request("POST", "compute", "/flavors",
-                                            {"flavor": {"name": self._name, **FLAVOR}})
-        return str(created["flavor"]["id"])
+    async def _flavor(self, desired: FixtureRequest) -> Resource:
+        if not desired.flavor and not await self._flavors(self._name):
+            self._progress("creating the drills' flavor")
+            response = await self._admin.request("POST", "compute", "/flavors",
+                                                 {"flavor": {"name": self._name, **FLAVOR}})
+            created: Resource = response["flavor"]
+            return created
+        return await find_flavor(self._tenant, desired.flavor or self._name)
 
     async def _network(self) -> str:
         network = await self._ensure("network")
@@ -159,7 +164,8 @@ class Fixture:
                 raise ApiError(f"there is no external network {named}: see `openstack network list "
                                "--external`")
         if not external:
-            raise ApiError("the cloud has no external network: pass --skip floating-ip --skip volume")
+            raise ApiError("the cloud has no external network: name a provider network with the --network of "
+                           "drill observe, or give drill run --skip floating-ip --skip volume")
         outside = min(external, key=lambda each: (each["name"] != "public", each["name"]))
         router = await self._ensure("router", external_gateway_info={"network_id": outside["id"]})
         if not await self._interfaces(router):
@@ -183,12 +189,16 @@ class Fixture:
         listed = (await self._tenant.get("compute", "/os-keypairs"))["keypairs"]
         return [each["keypair"]["name"] for each in listed if each["keypair"]["name"].startswith(self._name)]
 
-    async def _server(self, template: TenantSettings, public_key: str) -> str:
-        """A running instance. One that has failed, or has another key or image, is replaced."""
+    async def _server(self, template: TenantSettings, public_key: str,
+                      network: Resource | None = None) -> str:
+        """A running instance. One that has failed, or has another key or image, is replaced.
+
+        ``network`` is that of the template, if the drill has not created it.
+        """
         api = self._tenant
         keypair = f"{self._name}-{hashlib.sha256(public_key.encode()).hexdigest()[:12]}"
         for server in (await api.get("compute", "/servers/detail", name=f"^{self._name}$"))["servers"]:
-            fits = server["key_name"] == keypair and server["image"]["id"] == template.image_id
+            fits = server["key_name"] == keypair and _image_of(server) == template.image_id
             if not fits or server["status"] not in ("ACTIVE", "SHUTOFF"):
                 await self._delete_server(server["id"])
                 continue
@@ -197,12 +207,20 @@ class Fixture:
                 await api.request("POST", "compute", f"/servers/{server['id']}/action", {"os-start": None})
                 await api.wait_for("compute", "server", server["id"], "active", CREATE_S)
             return str(server["id"])
+        attributes: dict[str, object] = {"key_name": keypair}
+        if network is None or network.get("port_security_enabled", True):   # Nova refuses a group otherwise
+            attributes["security_groups"] = [{"name": await self._security_group()}]
+        if network is not None and not await self._has_dhcp(network):
+            attributes["config_drive"] = True   # the guest's only source of its address and its key
         if keypair not in await self._keypairs():
             await api.request("POST", "compute", "/os-keypairs",
                               {"keypair": {"name": keypair, "public_key": public_key}})
-        groups = [{"name": await self._security_group()}]
         self._progress("creating the drills' server")
-        return await create_server(api, self._name, template, key_name=keypair, security_groups=groups)
+        return await create_server(api, self._name, template, **attributes)
+
+    async def _has_dhcp(self, network: Resource) -> bool:
+        subnets = (await self._tenant.get("network", "/subnets", network_id=network["id"]))["subnets"]
+        return not subnets or any(subnet["enable_dhcp"] for subnet in subnets)   # they may be hidden
 
     async def _floating_ip(self, server: str, external: str) -> str:
         api = self._tenant
@@ -263,11 +281,30 @@ class Fixture:
 
 async def create_server(api: Session, name: str, template: TenantSettings, **attributes: object) -> str:
     """Create a server, wait until it is active, and return its ID."""
+    disk: dict[str, object] = {"imageRef": template.image_id}
+    if template.boot_volume_gib:
+        await delete_unused_boot_volumes(api, name)
+        response = await api.request("POST", "volume", "/volumes", {"volume": {
+            "name": boot_volume_name(name), "size": template.boot_volume_gib, "imageRef": template.image_id}})
+        volume = await api.wait_for("volume", "volume", response["volume"]["id"], "available", CREATE_S)
+        disk = {**booting_from(volume["id"]), "metadata": {IMAGE_KEY: template.image_id}}
     created = await api.request("POST", "compute", "/servers", {"server": {
-        "name": name, "imageRef": template.image_id, "flavorRef": template.flavor_id,
-        "networks": [{"uuid": template.network_id}], **attributes}})
+        "name": name, "flavorRef": template.flavor_id, "networks": [{"uuid": template.network_id}], **disk,
+        **attributes}})
     await api.wait_for("compute", "server", created["server"]["id"], "active", CREATE_S)
     return str(created["server"]["id"])
+
+
+async def delete_unused_boot_volumes(api: Session, server: str) -> None:
+    """Those that were created for a server of that name, which Nova then refused or never got."""
+    for volume in (await api.get("volume", "/volumes/detail", name=boot_volume_name(server)))["volumes"]:
+        if volume["status"] in ("available", "error"):
+            await api.delete("volume", f"/volumes/{volume['id']}")
+
+
+def _image_of(server: Resource) -> str:
+    """Nova names no image for a server that boots from a volume."""
+    return str(server["image"]["id"] if server["image"] else server["metadata"].get(IMAGE_KEY, ""))
 
 
 def _key(kind: str) -> str:

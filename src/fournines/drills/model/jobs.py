@@ -61,6 +61,8 @@ class JobSettings:
     """The name or ID of the servers' flavor. Empty for the smallest."""
     optional: bool = False
     """Whether a job that fails before the fault is left out, instead of ending the drill."""
+    network: str = ""
+    """The name or ID of an existing network for servers and load balancers. Empty for a new one."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -42,6 +42,8 @@ class ObserveOptions:
     """The name or ID of the network for a new instance's floating IP."""
     jobs: JobOptions | None = None
     expect: tuple[str, ...] = ()
+    network: str = ""
+    """The name or ID of an existing network on which this host reaches instances at their fixed addresses."""
 
 
 @dataclass(frozen=True, slots=True)

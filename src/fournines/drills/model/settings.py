@@ -11,7 +11,7 @@ from fournines.drills.model.tenant import TenantSettings
 
 SQL_STANDING, SQL_NEW, AMQP = "SQL, standing connection", "SQL, new connection", "AMQP publish"
 KEYSTONE, GLANCE, TCP = "Keystone token", "Glance list", "TCP connect"
-CINDER, NEUTRON = "Cinder list", "Neutron list"
+CINDER, NEUTRON, NOVA = "Cinder list", "Neutron list", "Nova list"
 LISTING_PERIOD_S = 1.0   # for a service's listing that has no entry in PERIOD_S
 SQL_REGISTER, SQL_BANK, CACHE = "SQL register", "SQL bank", "cache"
 IMAGES, OBJECTS, ARP = "image upload", "object upload", "ARP for the address"

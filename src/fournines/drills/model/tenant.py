@@ -26,7 +26,7 @@ class TenantOptions:
     """The user's choices. With the defaults, a drill in a lab creates everything that it needs."""
 
     server: str = ""
-    """The name or ID of an existing instance with a floating IP, in any project."""
+    """The name or ID of an existing instance, in any project."""
     ssh_key: Path | None = None
     """The private key for ``server``, without a passphrase."""
     ssh_user: str = ""
@@ -48,11 +48,11 @@ class FixtureRequest:
     template: bool = False
     """An image, a flavor and a network, from which servers can be created."""
     instance: bool = False
-    """The drills' own instance, with a router and a floating IP."""
+    """The drills' own instance, with a router and a floating IP unless it is on ``network``."""
     volume: bool = False
     """A volume attached to that instance."""
     server: str = ""
-    """An existing instance whose floating IP is looked up."""
+    """An existing instance whose address is looked up."""
     image: str = ""
     image_file: str = ""
     """A raw image to upload, if ``image`` is empty."""
@@ -67,6 +67,8 @@ class FixtureRequest:
     """The name of resources that serve one run only. Empty for those that stay between drills."""
     external_network: str = ""
     """The name or ID of the network for the floating IP. Empty for ``public``, or else the first."""
+    network: str = ""
+    """The name or ID of an existing network, on which the instance is reached at its fixed address."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,7 +80,7 @@ class TenantSettings:
     network_id: str = ""
     create_server: bool = False
     address: str = ""
-    """The instance's floating IP."""
+    """The instance's floating IP, or its fixed address on a provider network."""
     ssh_port: int = 22
     user: str = ""
     private_key: str = field(default="", repr=False)
@@ -96,3 +98,7 @@ class TenantSettings:
     """How many sectors at the start of ``device`` may be written, one for each write."""
     ping: bool = True
     """False if this user may not send ICMP."""
+    boot_volume_gib: int = 0
+    """The size of a new server's root volume. 0 if the flavor has a disk."""
+    server_name: str = ""
+    """The name of the instance at ``address``, if it is in the clients' project, which must then list it."""

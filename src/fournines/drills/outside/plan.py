@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from collections import Counter
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from urllib.parse import urlsplit
 
 from fournines.drills.checkers.gaps import LEAST_BASELINE
@@ -41,8 +41,8 @@ UNSEEN = {"SQL, AMQP, caches, VIP owners, quorum and the nodes' health": "a tena
 _ALL_REQUESTS = {IMAGES: REQUESTS[IMAGES] + 3, OBJECTS: REQUESTS[OBJECTS] + 2}   # with the later check
 _NO_API = (TCP, PING, CONNECTION, VOLUME)
 _NETWORK = {"networks": 1, "subnets": 1, "ports": 3}
-_INSTANCE = {**_NETWORK, "ports": 4, "servers": 1, "routers": 1, "floating IPs": 1, "security groups": 1,
-             "key pairs": 1}
+_INSTANCE = {"ports": 1, "servers": 1, "security groups": 1, "key pairs": 1}
+_FLOATING_IP = {**_NETWORK, "routers": 1, "floating IPs": 1}
 _VOLUME = {"volumes": 1, "GiB of volumes": 1}
 _OF_JOB: Mapping[str, Mapping[str, int]] = {
     JobKind.VOLUME: {"volumes": 1, "snapshots": 1, "GiB of volumes": 2},
@@ -110,6 +110,11 @@ def check_choices(options: ObserveOptions) -> None:
     if not instance.image and (options.external_network or (instance.ssh_user and not instance.server)):
         raise Refused("--external-network and --ssh-user describe a new instance",
                       hint="give --image and --flavor, or leave them out")
+    if options.network and options.external_network:
+        raise Refused("--network uses a fixed address, and --external-network a floating IP",
+                      hint="leave one of them out")
+    if options.network and not (instance.image or instance.server or options.jobs):
+        raise Refused("--network is for an instance, or for the jobs", hint="add --image, --server or --jobs")
     if instance.flavor and not (instance.image or options.jobs):
         raise Refused("--flavor is for a new instance, or for the jobs", hint="add --image or --jobs")
     if options.slow_s > REPLY_TIMEOUT_S:
@@ -146,12 +151,17 @@ def plan_of(cloud: Cloud, options: ObserveOptions, *, may_ping: bool) -> Observe
         periods_s[path] = period_s if path == VOLUME else min(period_s, NETWORK_PERIOD_S)
     if on_instance and options.instance.image:
         creates.update(_INSTANCE | (_VOLUME if VOLUME in on_instance else {}))
+        creates.update({} if options.network else _FLOATING_IP)
         flavors[options.instance.flavor] += 1
 
     jobs = None
     if options.jobs is not None:
         offered = cloud.jobs if cloud.url("network") and cloud.url("image") else cloud.jobs - {JobKind.SERVER}
+        if options.network and not options.jobs.kinds and JobKind.NETWORK in offered:
+            offered -= {JobKind.NETWORK}   # such a project often has no quota for networks and routers
+            left_out["network job"] = "with --network, it needs --job network"
         jobs = job_settings(options.jobs, offered, options.instance.flavor, optional=True)
+        jobs = replace(jobs, network=options.network)
         creates.update(_of_jobs(jobs, has_volumes=bool(cloud.url("volumev3"))))
         if JobKind.SERVER in jobs.kinds:
             flavors[jobs.flavor] += jobs.clients
@@ -195,7 +205,7 @@ def _of_jobs(jobs: JobSettings, *, has_volumes: bool) -> Counter[str]:
         needs.update({name: number * jobs.clients for name, number in of_one.items()})
     if {JobKind.BACKUP, JobKind.SERVER} & set(jobs.kinds):
         needs.update({"images": 1, "MiB of images": 8})
-    if {JobKind.LOAD_BALANCER, JobKind.SERVER} & set(jobs.kinds):
+    if {JobKind.LOAD_BALANCER, JobKind.SERVER} & set(jobs.kinds) and not jobs.network:
         needs.update(_NETWORK)
     return needs
 

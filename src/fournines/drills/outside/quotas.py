@@ -4,12 +4,20 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import AsyncIterator, Mapping
+from dataclasses import replace
 
 import httpx
 
-from fournines.drills.clients.jobs.life_cycles import find_flavor
-from fournines.drills.clients.openstack import ApiError, Session
-from fournines.drills.outside.discovery import Cloud
+from fournines.drills.clients.jobs.life_cycles import VOLUME_GIB
+from fournines.drills.clients.openstack import ApiError, Session, describe
+from fournines.drills.clients.server_parts import (
+    boot_volume_gib,
+    find_flavor,
+    find_image,
+    find_network,
+    needs_boot_volume,
+)
+from fournines.drills.outside.plan import ObservePlan
 from fournines.errors import Refused
 
 _NOVA = {"servers": ("maxTotalInstances", "totalInstancesUsed"), "cores": ("maxTotalCores", "totalCoresUsed"),
@@ -26,14 +34,17 @@ _NAMES: Mapping[str, Mapping[str, object]] = {"compute": _NOVA, "volume": _CINDE
                                               "image": _GLANCE}
 
 
-async def check_quotas(cloud: Cloud, needed: Mapping[str, int], flavors: Mapping[str, int]) -> list[str]:
-    """Raises ``Refused`` if the run does not fit. Returns what was needed, but has no quota that can be read.
+async def check_quotas(plan: ObservePlan) -> ObservePlan:
+    """The plan with its servers' boot volumes, and with what has no quota that can be read.
 
-    ``flavors`` has the number of servers of each flavor, with "" for the smallest.
+    Raises ``Refused`` if the run does not fit, or names something that the project does not see.
     """
+    cloud = plan.cloud
     api = Session(cloud.keystone)
     try:
-        total = Counter(needed) + await _of_flavors(api, flavors)
+        capacity, boot_volumes = await _of_servers(api, plan)
+        needed = Counter(plan.creates) + boot_volumes
+        total = needed + capacity
         limits: dict[str, tuple[int, int]] = {}
         for service, names in _NAMES.items():
             if names.keys() & total.keys():
@@ -49,20 +60,29 @@ async def check_quotas(cloud: Cloud, needed: Mapping[str, int], flavors: Mapping
         raise Refused(f"the quota of the project {cloud.project} is too small: the run needs "
                       f"{'; '.join(lacking)}",
                       hint="nothing was created. Raise the quota, leave something out, or give --read-only")
-    return [name for name in needed if name not in limits]
+    return replace(plan, creates=needed, unchecked=tuple(name for name in needed if name not in limits))
 
 
-async def _of_flavors(api: Session, flavors: Mapping[str, int]) -> Counter[str]:
-    """The cores and the memory of the servers. Raises ``Refused`` for a flavor that does not exist."""
-    total: Counter[str] = Counter()
-    for name, servers in flavors.items():
-        try:
+async def _of_servers(api: Session, plan: ObservePlan) -> tuple[Counter[str], Counter[str]]:
+    """The servers' cores and memory, and their boot volumes."""
+    capacity: Counter[str] = Counter()
+    boot_volumes: Counter[str] = Counter()
+    image = plan.options.instance.image
+    try:
+        if plan.options.network:
+            await find_network(api, plan.options.network)
+        for name, servers in plan.flavors.items():
             flavor = await find_flavor(api, name)
-        except (ApiError, httpx.HTTPError) as problem:
-            raise Refused(f"cannot choose a flavor: {problem}",
-                          hint="give --flavor with one of `openstack flavor list`") from None
-        total.update({"cores": servers * flavor["vcpus"], "MiB of memory": servers * flavor["ram"]})
-    return total
+            capacity.update({"cores": servers * flavor["vcpus"], "MiB of memory": servers * flavor["ram"]})
+            if needs_boot_volume(flavor):
+                sizes_gib = [VOLUME_GIB] * servers
+                if image:   # one server is the instance, and the others are the jobs'
+                    sizes_gib[0] = boot_volume_gib(await find_image(api, image))
+                boot_volumes.update({"volumes": servers, "GiB of volumes": sum(sizes_gib)})
+    except (ApiError, httpx.HTTPError) as problem:
+        raise Refused(f"cannot plan the run's servers: {describe(problem)}",
+                      hint="check --flavor, --image and --network with the openstack client") from None
+    return capacity, boot_volumes
 
 
 async def _quotas(api: Session, service: str) -> AsyncIterator[tuple[str, int, int]]:

@@ -89,7 +89,7 @@ class _OutsideRun(ClientRun):
         request = FixtureRequest(
             instance=not options.server, volume=VOLUME in paths, server=options.server, image=options.image,
             flavor=options.flavor, public_key=public_key, tag=tag_of(self._settings.run),
-            external_network=self._plan.options.external_network)
+            external_network=self._plan.options.external_network, network=self._plan.options.network)
         keystone = self._plan.cloud.keystone
         tenant = await run_fixture((), keystone, keystone, request, self._tell)
         tenant = replace(tenant, user=options.ssh_user, private_key=private_key, floating_ip=True,

@@ -7,6 +7,7 @@ import itertools
 import time
 import uuid
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 
 import pytest
 
@@ -31,7 +32,7 @@ def quick_polls(monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(f"fournines.drills.clients.jobs.{name}", 0.01)
 
 
-async def run_until(cloud: Cloud, kind: str, enough: Callable[[Jobs], bool]) -> Jobs:
+async def run_until(cloud: Cloud, kind: str, enough: Callable[[Jobs], bool], network: str = "") -> Jobs:
     jobs: Jobs = {}
     allowed, done = asyncio.Event(), asyncio.Event()
     allowed.set()
@@ -42,7 +43,7 @@ async def run_until(cloud: Cloud, kind: str, enough: Callable[[Jobs], bool]) -> 
         if enough(jobs):
             done.set()
 
-    settings = job_settings(JobOptions(pause_s=0.01), {kind}, "")
+    settings = replace(job_settings(JobOptions(pause_s=0.01), {kind}, ""), network=network)
     running = asyncio.create_task(JobLoops(cloud.keystone, settings, TAG, allowed, hear).run())
     try:
         await asyncio.wait_for(done.wait(), 60)
@@ -107,6 +108,23 @@ async def test_a_poll_waits_for_longer_than_its_own_timeout(cloud: Cloud,
     job = (await run_until(cloud, "volume", ended(1)))[1]
     assert (job.error, job.throttled_s) == ("", 1.0)
     assert polled_s[1] - polled_s[0] >= 1.0
+
+
+async def test_the_server_job_needs_no_disk_and_no_network_of_its_own(cloud: Cloud) -> None:
+    cloud.disk_gib = 0
+    cloud.add_provider_network("campus")
+    job = (await run_until(cloud, "server", ended(1), network="campus"))[1]
+    assert job.error == ""
+    assert "POST /network/v2.0/networks" not in cloud.writes
+    assert not [name for name in cloud.names if name.startswith(f"{TAG}-server-1")]
+
+
+async def test_a_server_that_fails_leaves_no_boot_volume(cloud: Cloud) -> None:
+    cloud.disk_gib = 0
+    cloud.failing.add("servers")
+    job = (await run_until(cloud, "server", ended(1)))[1]
+    assert job.error.startswith("create the server")
+    assert set(cloud.names) == {f"{TAG}-shared"}
 
 
 async def test_a_half_restored_volume_that_is_available_is_noticed(cloud: Cloud) -> None:

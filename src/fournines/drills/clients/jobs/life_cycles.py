@@ -11,8 +11,15 @@ import httpx
 
 from fournines.drills.clients.jobs import qcow2, removal, resources
 from fournines.drills.clients.jobs.resources import Collection, Ref, ref_of
-from fournines.drills.clients.jobs.steps import Steps
-from fournines.drills.clients.openstack import ApiError, Resource, Session
+from fournines.drills.clients.jobs.steps import DELETED, Steps
+from fournines.drills.clients.openstack import ApiError, Resource
+from fournines.drills.clients.server_parts import (
+    boot_volume_name,
+    booting_from,
+    find_flavor,
+    find_network,
+    needs_boot_volume,
+)
 from fournines.drills.model.jobs import JobKind
 
 VOLUME_GIB = 1
@@ -38,10 +45,11 @@ def disk_of(name: str, size: int) -> bytes:
 class Shared:
     """What the jobs of a run share. The first job that needs a resource creates it, before any fault."""
 
-    def __init__(self, tag: str, flavor: str) -> None:
-        self._name, self._flavor = f"{tag}-shared", flavor
+    def __init__(self, tag: str, flavor: str, network: str) -> None:
+        self._name, self._flavor_name, self._network_name = f"{tag}-shared", flavor, network
         self._lock = asyncio.Lock()
-        self._image = self._flavor_id = ""
+        self._image = ""
+        self._flavor: Resource | None = None
         self._network: tuple[Ref, Ref] | None = None
 
     @property
@@ -55,28 +63,21 @@ class Shared:
         return self._image
 
     async def network(self, steps: Steps) -> tuple[Ref, Ref]:
-        """A network without a router, and its subnet."""
+        """The user's network, or else a new one without a router, and its subnet."""
         async with self._lock:
+            if self._network is None and self._network_name:
+                steps.begin("find the network")
+                network = await find_network(steps.api, self._network_name)
+                subnet = ref_of(resources.SUBNETS, {"id": network["subnets"][0]})
+                self._network = ref_of(resources.NETWORKS, network), subnet
             self._network = self._network or await _network(steps, self._name, SHARED_SUBNET)
         return self._network
 
-    async def flavor(self, steps: Steps) -> str:
-        if not self._flavor_id:
+    async def flavor(self, steps: Steps) -> Resource:
+        if self._flavor is None:
             steps.begin("find a flavor")
-            self._flavor_id = str((await find_flavor(steps.api, self._flavor))["id"])
-        return self._flavor_id
-
-
-async def find_flavor(api: Session, named: str) -> Resource:
-    """The named flavor, or the smallest with a disk. Nova lets only administrators boot without one."""
-    flavors: list[Resource] = (await api.get("compute", "/flavors/detail"))["flavors"]
-    if named:
-        fitting = [flavor for flavor in flavors if named in (flavor["id"], flavor["name"])]
-    else:
-        fitting = [flavor for flavor in flavors if flavor["disk"]]
-    if not fitting:
-        raise ApiError(f"the project sees no flavor {named or 'with a disk'}")
-    return min(fitting, key=lambda flavor: (flavor["ram"], flavor["vcpus"], flavor["disk"]))
+            self._flavor = await find_flavor(steps.api, self._flavor_name)
+        return self._flavor
 
 
 async def _uploaded(steps: Steps, name: str, data: bytes) -> Ref:
@@ -93,8 +94,8 @@ async def _network(steps: Steps, name: str, cidr: str) -> tuple[Ref, Ref]:
     return network, subnet
 
 
-async def _volume(steps: Steps, **attributes: object) -> Ref:
-    volume = await steps.create(resources.VOLUMES, name=steps.name, size=VOLUME_GIB, **attributes)
+async def _volume(steps: Steps, name: str = "", **attributes: object) -> Ref:
+    volume = await steps.create(resources.VOLUMES, name=name, size=VOLUME_GIB, **attributes)
     await steps.wait(volume, "available")
     return volume
 
@@ -161,8 +162,12 @@ async def server_job(steps: Steps, shared: Shared) -> None:
     """The server boots nothing. A detachment needs the guest's help, so the server is deleted instead."""
     network, _ = await shared.network(steps)
     image, flavor = await shared.image(steps), await shared.flavor(steps)
-    server = await steps.create(resources.SERVERS, imageRef=image, flavorRef=flavor,
-                                networks=[{"uuid": network.id}])
+    root = None
+    if needs_boot_volume(flavor):
+        root = await _volume(steps, boot_volume_name(steps.name), imageRef=image)
+    disk = {"imageRef": image} if root is None else booting_from(root.id)
+    server = await steps.create(resources.SERVERS, name=steps.name, flavorRef=flavor["id"],
+                                networks=[{"uuid": network.id}], **disk)
     await steps.wait(server, "active")
     if not await steps.api.has("volume"):
         return await steps.delete(server)
@@ -175,6 +180,9 @@ async def server_job(steps: Steps, shared: Shared) -> None:
     steps.begin("wait for the volume's release")
     await steps.wait(volume, "available")
     await steps.delete(volume)
+    if root is not None:
+        steps.begin("wait for the boot volume's deletion")
+        await steps.wait(root, DELETED)
 
 
 async def network_job(steps: Steps, shared: Shared) -> None:

@@ -33,7 +33,7 @@ class JobLoops:
         """No job starts while ``allowed`` is clear."""
         self._api = Session(keystone, CONNECT_AGAIN_S, Patience(math.inf))
         self._settings, self._tag, self._emit = settings, tag, emit
-        self._shared = Shared(tag, settings.flavor)
+        self._shared = Shared(tag, settings.flavor, settings.network)
         self._allowed = allowed
 
     async def run(self) -> None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import time
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import replace
 from datetime import datetime
 
@@ -86,14 +86,17 @@ def _life_s(login: httpx.Response) -> float:
 
 
 async def ask(web: httpx.AsyncClient, method: str, url: str, desired: int, *, body: object = None,
-              headers: Mapping[str, str] | None = None) -> Reply:
-    """One request. Its status decides the outcome."""
+              headers: Mapping[str, str] | None = None,
+              check: Callable[[httpx.Response], str] | None = None) -> Reply:
+    """One request. Its status decides the outcome, unless ``check`` returns an error for a good response."""
     sent_s = time.monotonic()
     try:
         answer = await web.request(method, url, json=body, headers=dict(headers or {}))
     except httpx.HTTPError as problem:
         return unanswered(problem, sent_s)
     outcome = of_http_status(answer.status_code, desired)
+    if outcome is Outcome.OK and check is not None and (error := check(answer)):
+        return Reply(Outcome.FAIL, sent_s, error)
     return Reply(outcome, sent_s, "" if outcome is Outcome.OK else f"status {answer.status_code}")
 
 

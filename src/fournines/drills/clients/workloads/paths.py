@@ -23,6 +23,7 @@ from fournines.drills.model.settings import (
     IMAGES,
     KEYSTONE,
     LISTING_PERIOD_S,
+    NOVA,
     OBJECTS,
     PERIOD_S,
     PING,
@@ -120,9 +121,14 @@ def _of_services(settings: ClientSettings, keystone: KeystoneSettings, emit: Emi
     images = {GLANCE: f"{settings.glance_url}/v2/images?limit=1"} if settings.glance_url else {}
     found: list[Workload] = [KeystoneWorkload(keystone, KEYSTONE, periods_s[KEYSTONE],
                                               web=client_of(keystone))]
-    found += [ListingWorkload(url, keystone, path, periods_s.get(path, LISTING_PERIOD_S),
-                              web=client_of(keystone), headers=settings.listing_headers.get(path, {}))
-              for path, url in {**images, **settings.listings}.items() if path != settings.dashboard]
+    for path, url in {**images, **settings.listings}.items():
+        if path == settings.dashboard:
+            continue
+        listing = ListingWorkload(url, keystone, path, periods_s.get(path, LISTING_PERIOD_S),
+                                  web=client_of(keystone), headers=settings.listing_headers.get(path, {}))
+        if path == NOVA and settings.tenant is not None and settings.tenant.server_name:
+            listing.expect_server(settings.tenant.server_id, settings.tenant.server_name)
+        found.append(listing)
     if path := settings.dashboard:
         found.append(DashboardWorkload(settings.listings[path], keystone, path,
                                        periods_s.get(path, LISTING_PERIOD_S), client_of(keystone)))

@@ -8,7 +8,7 @@ import time
 
 import httpx
 
-from fournines.drills.clients.fixture import CREATE_S, NAME, create_server
+from fournines.drills.clients.fixture import CREATE_S, NAME, create_server, delete_unused_boot_volumes
 from fournines.drills.clients.openstack import POLL_S, ApiError, Session, describe, is_transient
 from fournines.drills.clients.workloads.workload import Reply
 from fournines.drills.model.operation import Outcome
@@ -60,3 +60,5 @@ class ServerWorkload:
     async def _delete_leftovers(self) -> None:
         for server in (await self._api.get("compute", "/servers", name=f"^{SERVER}$"))["servers"]:
             await self._api.delete("compute", f"/servers/{server['id']}")
+        if self._tenant.boot_volume_gib:
+            await delete_unused_boot_volumes(self._api, SERVER)
