@@ -61,6 +61,8 @@ class JobSettings:
     """The name or ID of the servers' flavor. Empty for the smallest."""
     optional: bool = False
     """Whether a job that fails before the fault is left out, instead of ending the drill."""
+    network: str = ""
+    """The name or ID of an existing network for servers and load balancers. Empty for a new one."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,6 +87,8 @@ class Job:
     slowest_s: float = 0.0
     contents: str = ""
     """``INTACT`` or ``OTHER_BYTES``, if it has read its data back."""
+    throttled_s: float = 0.0
+    """How long it has waited after status 429, including a wait that has not ended."""
 
     @property
     def name(self) -> str:

@@ -89,7 +89,7 @@ class _OutsideRun(ClientRun):
         request = FixtureRequest(
             instance=not options.server, volume=VOLUME in paths, server=options.server, image=options.image,
             flavor=options.flavor, public_key=public_key, tag=tag_of(self._settings.run),
-            external_network=self._plan.options.external_network)
+            external_network=self._plan.options.external_network, network=self._plan.options.network)
         keystone = self._plan.cloud.keystone
         tenant = await run_fixture((), keystone, keystone, request, self._tell)
         tenant = replace(tenant, user=options.ssh_user, private_key=private_key, floating_ip=True,
@@ -115,7 +115,7 @@ class _OutsideRun(ClientRun):
         name = self._plan.cloud.name
         watching = Injection(command.describe(self._drill), "end", name, watched_s, ended_s)
         self._folder.write(TIMELINE, {**asdict(timeline), "clocks": {}, "marks": self._live.marks,
-                                      **dict.fromkeys(("injections", "deeds"), (watching,))})
+                                      "injections": [watching]})
         self._folder.write(OBSERVED, Observed(
             (name,), Observation(True, "no fault was injected"), None, "", finished, None,
             during_status=self._during_status, left=self._left, left_out=left_out,
