@@ -16,6 +16,7 @@ import pytest
 from drills.made_up_cloud import Cloud, serving
 
 QUICK = ("--os-cloud", "prod", "--within", "2s", "--slow", "1s")
+OTHER_RUN = "fournines-drill-20260101t000000z-0a1b"
 COMMAND = (sys.executable, "-m", "fournines")
 
 
@@ -39,7 +40,8 @@ def observe(*words: str) -> subprocess.Popen[str]:
 
 
 def fournines(*words: str) -> subprocess.CompletedProcess[str]:
-    return subprocess.run([*COMMAND, *words], text=True, capture_output=True, check=False)
+    return subprocess.run([*COMMAND, *words], stdin=subprocess.DEVNULL, text=True, capture_output=True,
+                          check=False)
 
 
 def read_until(process: subprocess.Popen[str], text: str) -> None:
@@ -120,13 +122,64 @@ def test_an_interrupted_run_reports_and_cleans_up(cloud: Cloud) -> None:
 
 
 def test_cleanup_finishes_after_a_kill_and_spares_other_runs(cloud: Cloud) -> None:
-    other = cloud.add("volumes", name="fournines-drill-another-run")["name"]
+    other = cloud.add("volumes", name=f"{OTHER_RUN}-volume-1")["name"]
     with observe("--watch", "1h") as process:
         read_until(process, "watching the clients")
         assert "is still running" in fournines("drill", "cleanup").stderr
         process.kill()
     assert len(cloud.names) > 2
-    assert [fournines("drill", "cleanup").returncode for _ in range(2)] == [0, 0]
+    assert fournines("drill", "cleanup", "--dry-run").returncode == 2
+    first, second = (fournines("drill", "cleanup") for _ in range(2))
+    assert (first.returncode, second.returncode) == (0, 0)
+    assert first.stdout.startswith("to delete in the project shop:\n  image fournines-drill-")
     assert cloud.names == ["debian", other]
-    assert fournines("drill", "cleanup", "--os-cloud", "prod").returncode == 0
-    assert cloud.names == ["debian"]
+    assert not list(Path("runs").glob("*/created.json"))
+
+
+def test_cleanup_of_a_project_lists_first_and_takes_only_what_runs_made(cloud: Cloud) -> None:
+    cloud.add("servers", name="fournines-drill-target")
+    for name in ("fournines-drill", "fournines-drill data", "fournines-drill-20260101", "fournines-drills"):
+        cloud.add("volumes", name=name)
+    elsewhere = "fournines-drill-20260202t000000z-ffff-0123456789ab"
+    cloud.add("os-keypairs", id=elsewhere, name=elsewhere)
+    spared = cloud.names
+    server = cloud.add("servers", name=OTHER_RUN)
+    keypair = cloud.add("os-keypairs", id=f"{OTHER_RUN}-0123456789ab", name=f"{OTHER_RUN}-0123456789ab")
+    cleanup = ("drill", "cleanup", "--os-cloud", "prod")
+
+    listed = fournines(*cleanup, "--dry-run", "--json")
+    assert listed.returncode == 2
+    assert [each["id"] for each in json.loads(listed.stdout)["resources"]] == [server["id"], keypair["id"]]
+    unasked = fournines(*cleanup)
+    assert (unasked.returncode, "give --yes" in unasked.stderr) == (1, True)
+    assert cloud.writes == []
+
+    assert fournines(*cleanup, "--yes").returncode == 0
+    assert cloud.names == spared
+    assert [fournines(*cleanup, *words).returncode for words in ((), ("--dry-run",))] == [0, 0]
+
+
+@pytest.mark.parametrize(("answer", "left"), [(b"n\n", 3), (b"y\n", 2)])
+def test_cleanup_asks_and_spares_what_it_has_not_listed(cloud: Cloud, answer: bytes, left: int) -> None:
+    cloud.add("volumes", name=f"{OTHER_RUN}-volume-1")
+    terminal, device = pty.openpty()
+    with subprocess.Popen([*COMMAND, "drill", "cleanup", "--os-cloud", "prod"], stdin=device, stdout=device,
+                          stderr=device) as process:
+        os.close(device)
+        screen = b""
+        while b"Delete them?" not in screen:
+            screen += os.read(terminal, 65536)
+        later = cloud.add("volumes", name=f"{OTHER_RUN}-volume-2")
+        os.write(terminal, answer)
+        process.wait(60)
+    os.close(terminal)
+    assert f"volume {OTHER_RUN}-volume-1".encode() in screen
+    assert (len(cloud.names), later["name"] in cloud.names) == (left, True)
+
+
+def test_cleanup_does_not_call_a_project_clean_that_it_cannot_list(cloud: Cloud) -> None:
+    cloud.throttles, cloud.retry_after = lambda method, path: path.startswith("/volume"), "3600"
+    done = fournines("drill", "cleanup", "--os-cloud", "prod")
+    assert (done.returncode, done.stdout) == (1, "")
+    assert "cannot be listed" in done.stderr
+    assert "throttled" in done.stderr

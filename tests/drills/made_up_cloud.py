@@ -102,7 +102,7 @@ class Cloud:
         if method != "GET":
             self.writes.append(f"{method} {path}")
         kind, identity, action = (*path.replace("/lbaas", "").split("/")[3:], "", "")[:3]
-        if kind == "flavors":
+        if kind == "flavors" and identity == "detail":
             flavor = {"id": "small", "name": "small", "ram": 64, "vcpus": 1, "disk": self.disk_gib}
             return 200, {"flavors": [flavor]}
         if kind in ("routers", "floatingips") and not self.has_routers:

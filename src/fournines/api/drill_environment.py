@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 from fournines.api.connection import Via, is_cloud_lab, is_lab, leave, transports_of
 from fournines.api.context import Notify, Opened, ignore, open_cluster
-from fournines.errors import DrillError, Refused
+from fournines.errors import Refused
 
 if TYPE_CHECKING:
     from fournines.cluster.secrets import SecretStore
@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     from fournines.drills.model.settings import KeystoneSettings
     from fournines.drills.model.tenant import TenantOptions
     from fournines.drills.observe.environment import Environment
+    from fournines.drills.run.cleanup import Cleanup
     from fournines.drills.run.series import Planned
 
 
@@ -162,24 +163,22 @@ def _bmcs(opened: Opened, store: SecretStore) -> Mapping[str, BmcMachine]:
     return machines
 
 
-async def remove_tenant(opened: Opened, via: Via, on_notice: Notify) -> None:
-    """Delete the OpenStack resources that drills have created."""
-    from fournines.drills.clients.endpoints import is_cloud
-    from fournines.drills.clients.fixture_process import run_fixture, run_removal
-    from fournines.drills.model.jobs import TAG_PREFIX
-    from fournines.drills.model.tenant import FixtureRequest
+async def tenant_resources(opened: Opened, via: Via, on_notice: Notify) -> list[Cleanup]:
+    """The OpenStack resources that drills have created. Only an administrator can delete their flavor."""
+    from fournines.drills.clients.fixture_process import run_listing
+    from fournines.drills.run.cleanup import Cleanup
     from fournines.lab.lab import Lab
 
     if "api" not in opened.cluster.layers:
-        return
+        return []
     prefix = Lab(opened.cluster).inside() if is_lab(opened, via) else ()
     tenant, admin = _accounts(opened, opened.secrets(opened.store()))
-    left = await run_removal(prefix, tenant, TAG_PREFIX, on_notice)
-    if is_cloud(opened.cluster):
-        await run_fixture(prefix, tenant, admin, FixtureRequest(remove=True), on_notice)
-    if left:
-        raise DrillError(f"not everything could be deleted: {left[0]}",
-                         hint="see 'fournines status' for what is stuck, then try again")
+    cleanups = []
+    for account in (tenant, admin):
+        listed, unlisted = await run_listing(prefix, account, on_notice, flavors=account is admin)
+        resources = tuple(resource for resource in listed if resource.is_of_a_clusters_drill)
+        cleanups.append(Cleanup(account.project, account, resources, unlisted, prefix=prefix))
+    return cleanups
 
 
 def _accounts(opened: Opened, secrets: Mapping[str, str]) -> tuple[KeystoneSettings, KeystoneSettings]:

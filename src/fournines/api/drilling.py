@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import secrets
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from difflib import get_close_matches
 from functools import partial
@@ -18,7 +19,7 @@ from fournines.api.drill_environment import (
     environment_of,
     may_here,
     refuse_if_nothing_is_allowed,
-    remove_tenant,
+    tenant_resources,
 )
 from fournines.api.reporting import leave_series_report, write_report
 from fournines.errors import FourninesError, Refused
@@ -27,6 +28,7 @@ if TYPE_CHECKING:
     from fournines.drills.analysis.result import Result
     from fournines.drills.model.jobs import JobOptions
     from fournines.drills.model.tenant import TenantOptions
+    from fournines.drills.run.cleanup import Cleanup
     from fournines.drills.run.series import Planned, Series
     from fournines.report.drill.series_view import SeriesView
 
@@ -82,12 +84,24 @@ def run_series(opened: Opened, selection: Selection, *, runs: str | Path = RUNS,
     return series, leave_series_report(series)
 
 
-def clean_up(opened: Opened, *, via: Via = Via.AUTO, on_notice: Notify = ignore) -> None:
-    """Delete the instance, volume, network and other OpenStack resources that drills have created."""
+@contextmanager
+def left_in_cluster(opened: Opened, *, via: Via = Via.AUTO,
+                    on_notice: Notify = ignore) -> Iterator[list[Cleanup]]:
+    """The OpenStack resources that the cluster's drills have created. No drill starts in this context."""
     from fournines.engine.lock import only_one
 
     with only_one(opened.state, "drill cleanup"):
-        signals.run(remove_tenant(opened, via, on_notice), "run it again to delete the rest")
+        yield signals.run(tenant_resources(opened, via, on_notice), "nothing was deleted")
+
+
+def clean_up(cleanups: Sequence[Cleanup], *, on_notice: Notify = ignore) -> list[str]:
+    """Delete what they list. Returns a sentence on each resource that is left or could not be listed."""
+    from fournines.drills.run.cleanup import carry_out
+
+    left: list[str] = []
+    for cleanup in cleanups:
+        left += signals.run(carry_out(cleanup, on_notice), "run it again to delete the rest")
+    return left
 
 
 def select_drill(name: str, *, times: int = 1, on: str = "", seed: int | None = None,

@@ -17,9 +17,10 @@ from fournines.api import drilling
 from fournines.api.connection import Via
 from fournines.api.context import Opened, open_cluster
 from fournines.api.drilling import RUNS
+from fournines.cli.drill.cleanup import cleanup
 from fournines.cli.drill.jobs import JobClients, JobOption, JobPause, Jobs, Settle, job_options
 from fournines.cli.drill.observe import observe
-from fournines.cli.drill.shared import EXIT_CODES, CloudOption, RegionOption, RunsOption, print_result, tell
+from fournines.cli.drill.shared import EXIT_CODES, RunsOption, print_result, tell
 from fournines.cli.options import Json, MaybeFile, SshConfig, ViaOption, duration
 from fournines.drills.model.jobs import JobOptions
 from fournines.drills.model.tenant import TenantOptions, TenantPath
@@ -215,39 +216,7 @@ def at_random(count: Annotated[int, typer.Argument(metavar="N", min=1, max=MOST_
 
 
 app.command()(observe)
-
-
-@app.command()
-def cleanup(file: MaybeFile = None, via: ViaOption = Via.AUTO, cloud: CloudOption = "",
-            region: RegionOption = "", runs: RunsOption = RUNS) -> int:
-    """Delete the OpenStack resources that drills have created.
-
-    After a killed `drill observe`, it deletes what that run has left, as recorded in its folder. With
-    `--os-cloud`, it deletes everything in the project that is named `fournines-drill-*`, also of other runs.
-
-    Otherwise it deletes a cluster's leftovers of jobs, and the instance, volume, network, image and flavor
-    that are named `fournines-drills`. The next drill creates them again.
-
-    Examples: `fournines drill cleanup` · `fournines drill cleanup --os-cloud prod`
-    """
-    from fournines.api.outside.cleanup import clean_up_project, clean_up_runs, has_observed
-
-    if (cloud and file is not None) or (region and not cloud):
-        raise FourninesError("--os-region-name needs --os-cloud, which excludes a cluster file",
-                             hint="leave one of them out")
-    if cloud:
-        project = clean_up_project(cloud, runs, region=region, on_notice=tell)
-        print(f"the project {project} has no resources of drills")
-        return 0
-    # Where only drill observe has run, a lab that is up on this host is not meant.
-    only_observed = has_observed(runs) and not Path("cluster.yaml").exists()
-    if file is None and (clean_up_runs(runs, on_notice=tell) or only_observed):
-        print(f"no finished run in {runs} has resources left")
-        return 0
-    opened = open_cluster(file)
-    drilling.clean_up(opened, via=via, on_notice=tell)
-    print(f"{opened.cluster.name} has no resources of drills")
-    return 0
+app.command()(cleanup)
 
 
 def _watch_s(watch: str) -> float | None:

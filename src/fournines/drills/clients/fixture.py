@@ -17,7 +17,6 @@ from dataclasses import replace
 from pathlib import Path
 
 from fournines.drills.clients.addresses import address_of
-from fournines.drills.clients.jobs.removal import remove_tagged
 from fournines.drills.clients.openstack import POLL_S, ApiError, Resource, Session
 from fournines.drills.clients.server_parts import (
     boot_volume_gib,
@@ -73,15 +72,6 @@ class Fixture:
                 found = replace(found, device=await self._volume(server))
         return found
 
-    async def remove(self) -> None:
-        """Delete everything that ``prepare`` creates."""
-        self._progress(f"deleting what is named {NAME}")
-        if left := await remove_tagged(self._tenant, NAME, within_s=CREATE_S):
-            raise ApiError("; ".join(left))
-        for flavor in await self._flavors(NAME):
-            self._progress("deleting the drills' flavor")
-            await self._admin.delete("compute", f"/flavors/{flavor['id']}")
-
     async def _delete(self, service: str, kind: str, resource: Resource) -> None:
         self._progress(f"deleting the drills' {kind.removesuffix('s')}")
         await self._tenant.delete(service, f"/{kind}/{resource['id']}")
@@ -132,18 +122,16 @@ class Fixture:
         await api.upload(image["id"], lambda: _chunks(Path(desired.image_file)))
         return await api.get("image", f"/images/{image['id']}")   # now with its size
 
-    async def _flavors(self, name: str) -> list[Resource]:
-        listed = (await self._tenant.get("compute", "/flavors"))["flavors"]
-        return [flavor for flavor in listed if name in (flavor["id"], flavor["name"])]
-
     async def _flavor(self, desired: FixtureRequest) -> Resource:
-        if not desired.flavor and not await self._flavors(self._name):
-            self._progress("creating the drills' flavor")
-            response = await self._admin.request("POST", "compute", "/flavors",
-                                                 {"flavor": {"name": self._name, **FLAVOR}})
-            created: Resource = response["flavor"]
-            return created
-        return await find_flavor(self._tenant, desired.flavor or self._name)
+        if desired.flavor:
+            return await find_flavor(self._tenant, desired.flavor)
+        for flavor in (await self._tenant.get("compute", "/flavors/detail"))["flavors"]:
+            if flavor["name"] == self._name:
+                return dict(flavor)
+        self._progress("creating the drills' flavor")
+        created = await self._admin.request("POST", "compute", "/flavors",
+                                            {"flavor": {"name": self._name, **FLAVOR}})
+        return dict(created["flavor"])
 
     async def _network(self) -> str:
         network = await self._ensure("network")

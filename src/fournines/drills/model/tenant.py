@@ -59,8 +59,6 @@ class FixtureRequest:
     flavor: str = ""
     public_key: str = ""
     """The key that the drills' own instance admits, in OpenSSH's format."""
-    remove: bool = False
-    """Delete the drills' resources instead."""
     small_flavor: bool = False
     """A flavor, even without ``template``."""
     tag: str = ""

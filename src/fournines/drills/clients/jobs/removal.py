@@ -1,4 +1,4 @@
-"""Deletes the resources whose names have a tag, as their owner, with ordinary requests."""
+"""Lists and deletes the resources of drills, as their owner, with ordinary requests."""
 
 from __future__ import annotations
 
@@ -12,9 +12,17 @@ from urllib.parse import quote
 import httpx
 
 from fournines.drills.clients.jobs import resources
-from fournines.drills.clients.jobs.resources import GONE, Collection, Ref, ref_of, swift_listing, tagged
+from fournines.drills.clients.jobs.resources import (
+    GONE,
+    Collection,
+    Ref,
+    named_like_drills,
+    ref_of,
+    swift_listing,
+)
 from fournines.drills.clients.openstack import POLL_S, ApiError, Session, describe
 from fournines.drills.model.jobs import NOT_LISTED
+from fournines.drills.model.names import Listed
 
 IN_ORDER = (resources.STACKS, resources.LOAD_BALANCERS, resources.ZONES, resources.SECRETS,
             resources.CONTAINERS, resources.SERVERS, resources.BACKUPS, resources.SNAPSHOTS,
@@ -30,10 +38,49 @@ async def remove_tagged(api: Session, tag: str, collections: Sequence[Collection
                         on_left: Callable[[Sequence[str]], None] = lambda left: None) -> list[str]:
     """Delete until nothing is left or the time is over. Returns a sentence on each resource that is left.
 
-    ``on_left`` gets those sentences after each round that found any.
+    ``collections`` are in the order of ``IN_ORDER``. ``on_left`` gets those sentences after each round that
+    found any.
     """
+    def is_tagged(resource: Listed) -> bool:
+        return resource.name == tag or resource.name.startswith((f"{tag}-", f"{tag}."))
+
+    return await _remove(api, collections, is_tagged, within_s, on_left)
+
+
+async def remove_listed(api: Session, listed: Sequence[Listed], within_s: float) -> list[str]:
+    """Like ``remove_tagged``, for exactly these resources."""
+    identities = {(resource.kind, resource.id) for resource in listed}
+    kinds = {resource.kind for resource in listed}
+    collections = [collection for collection in (*IN_ORDER, resources.FLAVORS) if collection.name in kinds]
+    return await _remove(api, collections, lambda resource: (resource.kind, resource.id) in identities,
+                         within_s, lambda left: None)
+
+
+async def list_candidates(api: Session,
+                          collections: Sequence[Collection]) -> tuple[dict[Ref, Listed], list[str]]:
+    """The resources that are named like those of drills, and a sentence on each listing that failed."""
+    try:
+        offered = [collection for collection in collections if await api.has(collection.service)]
+    except httpx.HTTPError as problem:
+        return {}, [f"the resources {NOT_LISTED}: {describe(problem)}"]
+    found, unlisted = {}, []
+    for collection in offered:
+        try:
+            async for resource in named_like_drills(api, collection):
+                ref = ref_of(collection, resource)
+                if (status := ref.status(resource)) not in GONE:
+                    found[ref] = Listed(collection.name, ref.id, resource[collection.name_field], status)
+        except (ApiError, httpx.HTTPError) as problem:
+            # Nothing was created where the user has no role, or the service lacks an extension.
+            if not (isinstance(problem, ApiError) and problem.status in (403, 404)):
+                unlisted.append(f"the {collection.name}s {NOT_LISTED}: {describe(problem)}")
+    return found, unlisted
+
+
+async def _remove(api: Session, collections: Sequence[Collection], is_meant: Callable[[Listed], bool],
+                  within_s: float, on_left: Callable[[Sequence[str]], None]) -> list[str]:
     began_s = api.clock_s()
-    while left := await _delete_once(api, tag, collections):
+    while left := await _delete_once(api, collections, is_meant):
         on_left(left)
         waited_s = api.clock_s() - began_s
         if waited_s > within_s:
@@ -42,26 +89,15 @@ async def remove_tagged(api: Session, tag: str, collections: Sequence[Collection
     return left
 
 
-async def _delete_once(api: Session, tag: str, collections: Sequence[Collection]) -> list[str]:
-    """Ask for the deletion of every resource. Returns those that were there."""
-    try:
-        offered = [collection for collection in collections if await api.has(collection.service)]
-    except httpx.HTTPError as problem:
-        return [f"the resources {NOT_LISTED}: {describe(problem)}"]
+async def _delete_once(api: Session, collections: Sequence[Collection],
+                       is_meant: Callable[[Listed], bool]) -> list[str]:
+    """Ask for the deletion of every resource that is meant. Returns those that were there."""
+    found, unlisted = await list_candidates(api, collections)
     left = []
-    for collection in sorted(offered, key=IN_ORDER.index):
-        try:
-            listed = [resource async for resource in tagged(api, collection, tag)]
-        except (ApiError, httpx.HTTPError) as problem:
-            # Nothing was created where the user has no role, or the service lacks an extension.
-            if not (isinstance(problem, ApiError) and problem.status in (403, 404)):
-                left.append(f"the {collection.name}s {NOT_LISTED}: {describe(problem)}")
-            continue
-        for resource in listed:
-            ref = ref_of(collection, resource)
-            if ref.status(resource) not in GONE and await _was_there(api, ref):
-                left.append(f"{ref} is {ref.status(resource) or 'there'}")
-    return left
+    for ref, resource in found.items():
+        if is_meant(resource) and await _was_there(api, ref):
+            left.append(f"{ref} is {resource.status or 'there'}")
+    return left + unlisted
 
 
 async def _was_there(api: Session, ref: Ref) -> bool:

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from urllib.parse import parse_qsl, quote, urlsplit
 
 from fournines.drills.clients.openstack import Resource, Session
+from fournines.drills.model.jobs import TAG_PREFIX
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,6 +54,7 @@ LOAD_BALANCERS = Collection("load balancer", "load-balancer", "/lbaas/loadbalanc
 ZONES = Collection("zone", "dns", "/zones")
 SECRETS = Collection("secret", "key-manager", "/secrets")
 CONTAINERS = Collection("container", "object-store", "")
+FLAVORS = Collection("flavor", "compute", "/flavors", "flavor")
 
 GONE = frozenset({"deleted", "soft_deleted", "delete_complete"})
 """The states in which some services still show a deleted resource."""
@@ -84,24 +86,18 @@ def ref_of(collection: Collection, resource: Resource) -> Ref:
     return Ref(collection, identity, f"{collection.path}/{identity}")
 
 
-def is_tagged(name: object, tag: str) -> bool:
-    """Whether a name is the tag, or continues it after a separator. Some resources have no name."""
-    return isinstance(name, str) and (name == tag or name.startswith((f"{tag}-", f"{tag}.", f"{tag} ")))
-
-
-async def tagged(api: Session, collection: Collection, tag: str) -> AsyncIterator[Resource]:
-    """The project's resources whose names have the tag, from all pages of the listing."""
+async def named_like_drills(api: Session, collection: Collection) -> AsyncIterator[Resource]:
+    """The project's resources whose names begin like those of drills, from all pages of the listing."""
     if collection is CONTAINERS:
-        for container in await swift_listing(api, "", prefix=tag):
-            if is_tagged(container["name"], tag):
-                yield container
+        for container in await swift_listing(api, "", prefix=TAG_PREFIX):
+            yield container
         return
     query = {collection.owner_filter: await api.project()} if collection.owner_filter else {}
     while True:
         page = await api.request("GET", collection.service, collection.path + collection.listing, query=query)
         for entry in page[collection.list_key]:
             resource = entry["keypair"] if collection is KEYPAIRS else entry
-            if is_tagged(resource.get(collection.name_field), tag):
+            if (resource.get(collection.name_field) or "").startswith(TAG_PREFIX):
                 yield resource
         following = _next_page(page, collection)
         if not following or not page[collection.list_key]:
