@@ -16,10 +16,15 @@ from typing import Any
 import fournines
 from lab.cloud import openstack
 from lab.controlplane import ControlPlane, Done, wait_for_exit
+from lab.rest import CINDER, GLANCE, NEUTRON, NOVA, Cloud, User
 
 NOBODY = 65534
 NAME, PASSWORD = "observer", "made-up"
 TIMEOUT_S = 2400.0
+UNTIL_DONE = "until [ -e done ]; do sleep 1; done"
+LISTS = {NOVA: ("/v2.1/servers", "/v2.1/os-keypairs"), GLANCE: ("/v2/images",),
+         CINDER: ("/v3/volumes", "/v3/snapshots", "/v3/backups"),
+         NEUTRON: ("/v2.0/networks", "/v2.0/routers", "/v2.0/ports", "/v2.0/floatingips")}
 # The checkout and the venv may be below /root. In its own mount namespace, the user gets them in its folder.
 _ENTER = ('mount --bind "$1" .source && mount --bind "$2" .packages && shift 2 && '
           f'exec setpriv --reuid={NOBODY} --regid={NOBODY} --clear-groups env -i PATH=/usr/bin:/bin '
@@ -87,6 +92,32 @@ def member_of(plane: ControlPlane) -> Iterator[Member]:
             shutil.copyfile(file, member.folder / "ca.pem")
         member.write_clouds(auth_url)
         yield member
+
+
+def logged_in(plane: ControlPlane) -> User:
+    """The member, for requests from the test's own process."""
+    cloud = Cloud(plane)
+    return User(cloud, cloud.log_in(NAME, PASSWORD, NAME))
+
+
+def project(plane: ControlPlane) -> dict[str, object]:
+    """Everything that the member sees."""
+    user = logged_in(plane)
+    return {path: user.send("GET", port, path).ok() for port, paths in LISTS.items() for path in paths}
+
+
+@contextmanager
+def offered(plane: ControlPlane, *, disk_gib: int) -> Iterator[tuple[str, ...]]:
+    """The options that name a public image and a flavor."""
+    file = plane.run("lab", "guest-image").out.strip()
+    image = openstack(plane, "image", "create", "--public", "--file", file, "-fvalue", "-cid", NAME).strip()
+    admin, size = Cloud(plane).administrator(), {"name": image, "ram": 128, "vcpus": 1, "disk": disk_gib}
+    flavor = admin.send("POST", NOVA, "/v2.1/flavors", {"flavor": size}).ok()["flavor"]["id"]
+    try:
+        yield ("--image", image, "--flavor", flavor)
+    finally:
+        admin.send("DELETE", NOVA, f"/v2.1/flavors/{flavor}").ok()
+        admin.send("DELETE", GLANCE, f"/v2/images/{image}").ok()
 
 
 def read_until(process: subprocess.Popen[str], text: str) -> None:

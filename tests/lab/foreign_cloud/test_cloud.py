@@ -16,21 +16,18 @@ from lab.cloud import openstack
 from lab.controlplane import ControlPlane
 from lab.foreign_cloud.member import (
     NAME,
-    PASSWORD,
+    UNTIL_DONE,
     Member,
     assert_one_error,
     finish,
     member_of,
+    offered,
+    project,
     read_until,
     rows_of,
 )
-from lab.rest import CINDER, GLANCE, NEUTRON, NOVA, Cloud, User
 
-LISTS = {NOVA: ("/v2.1/servers", "/v2.1/os-keypairs"), GLANCE: ("/v2/images",),
-         CINDER: ("/v3/volumes", "/v3/snapshots", "/v3/backups"),
-         NEUTRON: ("/v2.0/networks", "/v2.0/routers", "/v2.0/ports", "/v2.0/floatingips")}
 INTERVAL_S, SLOW_S, WATCH_S = 3, 3, 45
-UNTIL_DONE = "until [ -e done ]; do sleep 1; done"
 NO_TENANT_PATHS = tuple(word for path in ("rpc", "server", "floating-ip", "volume", "transfer")
                         for word in ("--skip", path))
 pytestmark = pytest.mark.on_lab("cloud", area="foreign-cloud")
@@ -40,12 +37,6 @@ pytestmark = pytest.mark.on_lab("cloud", area="foreign-cloud")
 def member(plane: ControlPlane) -> Iterator[Member]:
     with member_of(plane) as made:
         yield made
-
-
-def project(plane: ControlPlane) -> dict[str, object]:
-    cloud = Cloud(plane)
-    user = User(cloud, cloud.log_in(NAME, PASSWORD, NAME))
-    return {path: user.send("GET", port, path).ok() for port, paths in LISTS.items() for path in paths}
 
 
 def test_a_wrong_password_an_unknown_ca_and_a_full_quota_create_nothing(plane: ControlPlane,
@@ -100,14 +91,8 @@ def test_its_gaps_agree_with_those_of_a_drill(plane: ControlPlane, member: Membe
 
 @pytest.fixture
 def offerings(plane: ControlPlane) -> Iterator[tuple[str, ...]]:
-    """The options that name a public image and a flavor."""
-    file = plane.run("lab", "guest-image").out.strip()
-    image = openstack(plane, "image", "create", "--public", "--file", file, "-fvalue", "-cid", NAME).strip()
-    admin, size = Cloud(plane).administrator(), {"name": image, "ram": 128, "vcpus": 1, "disk": 1}
-    flavor = admin.send("POST", NOVA, "/v2.1/flavors", {"flavor": size}).ok()["flavor"]["id"]
-    yield ("--image", image, "--flavor", flavor)
-    admin.send("DELETE", NOVA, f"/v2.1/flavors/{flavor}").ok()
-    admin.send("DELETE", GLANCE, f"/v2/images/{image}").ok()
+    with offered(plane, disk_gib=1) as options:
+        yield options
 
 
 def test_an_instance_and_the_jobs_leave_the_project_as_it_was(plane, member: Member, offerings) -> None:
