@@ -32,7 +32,7 @@ REAL_TIME = {
                    "runner_instance", "runner_jobs", "runner_bmc", "series_runner")),
     *(f"layers/loadbalancer/test_{name}.py"
       for name in ("failing", "handover", "much_to_do", "one_member", "one_owner", "sent_again", "tls",
-                   "slow_servers", "fair_shares")),
+                   "slow_servers", "fair_shares", "stale_cache")),
 }
 assert all((LAB.parent / name).exists() for name in REAL_TIME), "REAL_TIME names a file that does not exist"
 

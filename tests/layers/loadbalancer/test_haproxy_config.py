@@ -166,12 +166,6 @@ def test_the_broker_check_expects_an_amqp_response(site: Site) -> None:
     assert checks["expect"] == ("rbinary", "^0100")
 
 
-def test_the_memcached_check_expects_a_version(site: Site) -> None:
-    checks = options(lines_of(site, "listen", "cache"), "tcp-check")
-    assert bytes.fromhex(checks["send-binary"][0]) == b"version\r\n"
-    assert checks["expect"] == ("rstring", "^VERSION ")
-
-
 def test_only_requests_that_change_nothing_are_sent_twice(site: Site, example_site: Site) -> None:
     lines = lines_of(example_site, "listen", "glance")
     assert ("http-request", "disable-l7-retry", "unless", "METH_GET") in lines

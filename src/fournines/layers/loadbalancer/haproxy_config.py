@@ -17,7 +17,7 @@ from fournines.cluster import connections
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Node
 from fournines.layers.layer import Site
-from fournines.layers.loadbalancer import alive, fair_shares, member_tls, metrics, tls_config
+from fournines.layers.loadbalancer import alive, cache_check, fair_shares, member_tls, metrics, tls_config
 from fournines.layers.loadbalancer.node import handover
 from fournines.layers.loadbalancer.source_address import checked_by, connects_from_vip
 from fournines.layers.loadbalancer.spec import LoadbalancerSpec
@@ -25,11 +25,9 @@ from fournines.layers.shipped_library import script
 
 PEERS_PORT = 10000
 SOCKET = "/run/haproxy/admin.sock"
-ONE_MEMBER_SCRIPT = "/usr/lib/fournines/one_member.lua"
-LUA_SCRIPTS = (ONE_MEMBER_SCRIPT, "/usr/lib/fournines/slow_servers.lua",
-               "/usr/lib/fournines/degraded_node.lua")
+LUA_SCRIPTS = tuple(f"/usr/lib/fournines/{name}.lua"   # in the order of loading
+                    for name in ("periodic", "one_member", "slow_servers", "degraded_node"))
 _PEERS = "controllers"
-_CACHE_REQUEST, _CACHE_RESPONSE = b"version\r\n".hex(), "^VERSION "
 _AMQP_HEADER, _AMQP_ANSWER = "414d515000000901", "^0100"   # "AMQP" 0 0 9 1; a method frame: Connection.Start
 _OLD_WORKERS_END_S = 300
 
@@ -280,8 +278,7 @@ def _check(timers: Timers, listener: Listener) -> Iterator[Line]:
     elif listener.kind == "cache":
         yield ("option", "tcp-check")
         yield member_tls.check_connect(listener)
-        yield ("tcp-check", "send-binary", _CACHE_REQUEST)
-        yield ("tcp-check", "expect", "rstring", _CACHE_RESPONSE)
+        yield from cache_check.exchange(listener)
 
 
 def _spread(site: Site, listener: Listener) -> Iterator[Line]:

@@ -122,22 +122,22 @@ end
 core.register_fetches("degraded_node", function() return degraded or "" end)
 core.register_fetches("is_degraded", function() return is_degraded and "yes" or "no" end)
 
-core.register_task(function()
+core.register_init(find_nodes)   -- after slow_servers.lua has listed the servers
+
+run_periodically("degraded_node", POLL_MS, function()
     local backend = core.backends.opinions   -- only with three or more controllers
-    core.msleep(POLL_MS)                     -- until slow_servers.lua has listed the servers
-    find_nodes()
-    while backend do
-        core.msleep(POLL_MS)
-        local now = slow_servers.now_ms()
-        for _, node in pairs(nodes) do
-            record_checks(node, now)
-        end
-        evaluate(now)
-        for _, service in ipairs(degraded and nodes[degraded].services or {}) do
-            if service.kind == "database" or service.kind == "cache" then
-                service.member.server:check_force_down()
-            end
-        end
-        hear_opinions(backend.servers, now)
+    if not backend then
+        return
     end
+    local now = slow_servers.now_ms()
+    for _, node in pairs(nodes) do
+        record_checks(node, now)
+    end
+    evaluate(now)
+    for _, service in ipairs(degraded and nodes[degraded].services or {}) do
+        if service.kind == "database" or service.kind == "cache" then
+            service.member.server:check_force_down()
+        end
+    end
+    hear_opinions(backend.servers, now)
 end)

@@ -6,7 +6,7 @@
 --
 -- HAProxy loads it with lua-load. Installed as /usr/lib/fournines/one_member.lua.
 
-local PAUSE_S = 1
+local PAUSE_MS = 1000
 local KEY = "1"   -- stick on int(1)
 
 local function is_up(server)
@@ -25,19 +25,17 @@ local function gather(backend, name, member)
     end
 end
 
-core.register_task(function()
-    local before = {}
-    while true do
-        core.sleep(PAUSE_S)
-        for name, backend in pairs(core.backends) do
-            local entry = backend.stktable and backend.stktable:lookup(KEY)
-            local member = entry and entry.server_key
-            -- Two polls must agree, so that a flapping entry does not close sessions each time.
-            -- If a full table could not record a new choice, the entry's server is down.
-            if member and member == before[name] and is_up(backend.servers[member]) then
-                gather(backend, name, member)
-            end
-            before[name] = member
+local before = {}
+
+run_periodically("one_member", PAUSE_MS, function()
+    for name, backend in pairs(core.backends) do
+        local entry = backend.stktable and backend.stktable:lookup(KEY)
+        local member = entry and entry.server_key
+        -- Two polls must agree, so that a flapping entry does not close sessions each time.
+        -- If a full table could not record a new choice, the entry's server is down.
+        if member and member == before[name] and is_up(backend.servers[member]) then
+            gather(backend, name, member)
         end
+        before[name] = member
     end
 end)

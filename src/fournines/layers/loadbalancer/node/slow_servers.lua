@@ -78,8 +78,9 @@ local function keep_busy_servers(backend, now)
     for _, member in pairs(backend.members) do
         is_empty = is_empty and not member.is_up
     end
-    -- A database that was down may have left its group, so only a passed check brings it back.
-    local needs_any = is_empty and backend.kind ~= "database"
+    -- A database that was down may have left its group, and a cache must be flushed, so only a passed check
+    -- brings them back.
+    local needs_any = is_empty and backend.kind ~= "database" and backend.kind ~= "cache"
     for node, member in pairs(backend.members) do
         local is_busy = member.is_late and member.has_last_chance and not has_faster_peer(backend, member, now)
         if is_busy or needs_any and member.result == "L7TOUT" then
@@ -93,27 +94,27 @@ local function keep_busy_servers(backend, now)
     end
 end
 
-local function watch(backend)
+local function list_members(backend)
     for node, server in pairs(core.backends[backend.name].servers) do
         backend.members[node] = {server = server, slowest = 0, slowest_before = 0}
     end
-    local period_began = now_ms()
-    while true do
-        core.msleep(backend.fastinter // 2)
-        local now = now_ms()
-        if now - period_began > RECENT * backend.fastinter then
-            period_began = now
-            for _, member in pairs(backend.members) do
-                member.slowest_before, member.slowest, member.is_logged = member.slowest, 0, false
-            end
+    backend.period_began = now_ms()
+end
+
+local function watch(backend)
+    local now = now_ms()
+    if now - backend.period_began > RECENT * backend.fastinter then
+        backend.period_began = now
+        for _, member in pairs(backend.members) do
+            member.slowest_before, member.slowest, member.is_logged = member.slowest, 0, false
         end
-        for node, member in pairs(backend.members) do
-            local stats = member.server:get_stats()
-            read_requests(member, stats, now)
-            read_check(member, stats, node, now)
-        end
-        keep_busy_servers(backend, now)
     end
+    for node, member in pairs(backend.members) do
+        local stats = member.server:get_stats()
+        read_requests(member, stats, now)
+        read_check(member, stats, node, now)
+    end
+    keep_busy_servers(backend, now)
 end
 
 slow_servers = {backends = backends, now_ms = now_ms}   -- for degraded_node.lua
@@ -121,5 +122,6 @@ slow_servers = {backends = backends, now_ms = now_ms}   -- for degraded_node.lua
 for name, kind, fastinter in os.getenv("FOURNINES_CHECKS"):gmatch("([^:,]+):(%a+):(%d+)") do
     local backend = {name = name, kind = kind, fastinter = tonumber(fastinter), members = {}}
     table.insert(backends, backend)
-    core.register_task(function() watch(backend) end)
+    core.register_init(function() list_members(backend) end)
+    run_periodically("slow_servers/" .. name, backend.fastinter // 2, function() watch(backend) end)
 end
