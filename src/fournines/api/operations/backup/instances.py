@@ -17,10 +17,11 @@ from fournines.blueprint.node_names import name_list
 from fournines.blueprint.operation import Work
 from fournines.blueprint.requests import Failed, ReadFile, RemoveFile, Run
 from fournines.blueprint.steps import On, Step
-from fournines.cluster.topology import COMPUTE
+from fournines.cluster.topology import COMPUTE, Cluster
 from fournines.errors import RequestFailed, Unreachable
 from fournines.layers import backends
 from fournines.layers.api import host_records
+from fournines.layers.api.services.variants import cinder_backends
 from fournines.layers.compute.restore import domains, nova_database, reconcile
 from fournines.layers.compute.restore.domains import Domain
 from fournines.layers.compute.restore.reconcile import Correction
@@ -28,7 +29,7 @@ from fournines.layers.database import backup as database
 
 _OUTPUT = "/run/fournines-restore.out"   # a command's reply has only its last 64 KiB
 _COMMAND_S, _MOST_BYTES = 600.0, 256 << 20
-_VOLUMES = "SELECT COALESCE(_name_id, id) FROM cinder.volumes;"
+VOLUMES = "SELECT COALESCE(_name_id, id) FROM cinder.volumes;"
 
 
 @dataclass(slots=True)
@@ -88,16 +89,25 @@ class Instances:
         rows = await self._query(context, nova_database.MOVED)
         self._moved = {uuid: host for uuid, host in map(str.split, rows.splitlines())}
         if "cinder" in context.site.cluster.specs.api.services:
-            images = await _output(context, self._database, "list the volumes in Ceph",
-                                   ("rbd", "--id", backends.ceph_user(context.site.cluster, "cinder"), "ls",
-                                    backends.ceph_pool(context.site.cluster, backends.VOLUMES_POOL)))
-            known = {f"volume-{uuid}" for uuid in (await self._query(context, _VOLUMES)).split()}
-            context.result["unknown_volumes"] = unknown = list(_unknown_volumes(images.split(), known))
-            _report(context, "volumes that Cinder does not know; cinder manage takes one over", unknown)
+            await self._find_unknown_volumes(context)
         if self.unchecked:
             context.notice(f"{name_list(self.unchecked)} could not be compared, so the instances that may "
                            "run there stay locked. Run this restore again when each is back, replaced or "
                            "removed")
+
+    async def _find_unknown_volumes(self, context: Context) -> None:
+        cluster = context.site.cluster
+        user = backends.ceph_user(cluster, "cinder")
+        images = {}
+        for pool in _volume_pools(cluster):
+            images[pool] = await _output(context, self._database, f"list the volumes in the Ceph pool {pool}",
+                                         ("rbd", "--id", user, "ls", pool))
+        # After the images, so that a volume that is created meanwhile is known.
+        known = {f"volume-{uuid}" for uuid in (await self._query(context, VOLUMES)).split()}
+        unknown = [(pool, name) for pool in images for name in _unknown_volumes(images[pool].split(), known)]
+        context.result["unknown_volumes"] = [name for _, name in unknown]
+        _report(context, "volumes that Cinder does not know; cinder manage takes one over",
+                [f"{name} in the pool {pool}" for pool, name in unknown])
 
     def _rebind(self, context: Context) -> Work:
         if not self._moved:
@@ -132,6 +142,12 @@ async def _output(context: Context, node: str, purpose: str, argv: Sequence[str]
     reason = next((each.reason for each in replies if isinstance(each, Failed)), "its output is gone")
     raise RequestFailed(node, f"cannot {purpose}: {context.mask(reason)}",
                         hint="fix the cause, then run the same command again")
+
+
+def _volume_pools(cluster: Cluster) -> list[str]:
+    """Those of Cinder's back ends. Several may share one."""
+    pools = {backend.pool for backend in cinder_backends.of_cluster(cluster).values() if backend.pool}
+    return sorted(backends.ceph_pool(cluster, pool) for pool in pools)
 
 
 def _unknown_volumes(images: Sequence[str], known: Collection[str]) -> Iterator[str]:
