@@ -26,7 +26,6 @@ METADATA_FILES = ("/etc/neutron/neutron_ovn_metadata_agent.ini", f"/etc/systemd/
 CEPH_USERS = ("nova", "cinder")
 """Nova's for instance disks, Cinder's for attached volumes."""
 
-_PORT_EVENT_S = 60
 _RESERVED_DISK_MB = 10 << 10   # for the system and the cache of images
 _DBUS_FILE = "/etc/dbus-1/system.d/fournines-libvirt.conf"
 _LOCAL_OVSDB = f"tcp:127.0.0.1:{backends.OVSDB_LOCAL_PORT}"
@@ -111,10 +110,6 @@ def _nova_config(site: Site, spec: ComputeSpec, node: Node) -> ini.Document:
             **({"reserved_host_disk_mb": _RESERVED_DISK_MB} if spec.disks == "local" else {}),
             # 15 minutes instead of 3 for a boot volume, which Cinder must convert unless its image is raw.
             "block_device_allocate_retries": 300,
-            # Neutron's hash ring keeps a dead controller's workers for 90 s, and loses their share
-            # of the events that say that a port is up. OVN connects the port all the same.
-            "vif_plugging_is_fatal": False,
-            "vif_plugging_timeout": _PORT_EVENT_S,
             # Off since 2025.1. Attaching a port drops the MTU of an instance's other ports from that cache,
             # and libvirt then refuses its live migration. Each run refreshes one instance.
             "heal_instance_info_cache_interval": 60,

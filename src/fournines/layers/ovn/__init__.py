@@ -15,7 +15,17 @@ from fournines.layers import backends
 from fournines.layers.availability import ModelService, Tier, Way, replication
 from fournines.layers.layer import Layer, Site
 from fournines.layers.lifecycle import Below, Drain, Forget, Lifecycle, Reset, Restore, Resume, Stop, Upgrade
-from fournines.layers.ovn import backup, central, chassis, health, ports, procedures, rules, uplinks
+from fournines.layers.ovn import (
+    backup,
+    central,
+    chassis,
+    health,
+    port_events,
+    ports,
+    procedures,
+    rules,
+    uplinks,
+)
 from fournines.layers.ovn.spec import OvnSpec
 
 
@@ -33,7 +43,8 @@ def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
 
 def _contribute(site: Site) -> Contribution:
     files: dict[str, tuple[NodeFile, ...]] = {
-        node.name: central.files(site, node) for node in backends.raft_members(site.cluster)}
+        node.name: (*central.files(site, node), *port_events.files(site))
+        for node in backends.raft_members(site.cluster)}
     packages = dict.fromkeys(files, site.distribution.packages.ovn_central)
     for node in chassis.nodes(site.cluster):
         files[node.name] = tuple(dict.fromkeys((*files.get(node.name, ()),
@@ -41,11 +52,11 @@ def _contribute(site: Site) -> Contribution:
         packages[node.name] = (*packages.get(node.name, ()), *site.distribution.packages.ovn_chassis)
     return Contribution(
         packages=packages, files=files,
-        services=procedures.services(site),
+        services=(*procedures.services(site), *port_events.services(site)),
         steps=procedures.steps(site),
         checks=uplinks.checks(site.cluster),
-        probes=(*health.probes(site), *uplinks.probes(site.cluster)),
-        invariants=health.invariants(site),
+        probes=(*health.probes(site), *uplinks.probes(site.cluster), *port_events.probes(site)),
+        invariants=(*health.invariants(site), *port_events.invariants(site)),
         singletons=health.singletons(site),
         members=health.members(site))
 

@@ -1,0 +1,58 @@
+"""Installs ``node/repeat_port_events.py`` beside each northbound database, in a cloud that has instances."""
+
+from __future__ import annotations
+
+from fournines.artifacts import systemd
+from fournines.blueprint.contribution import Invariant
+from fournines.blueprint.files import NodeFile
+from fournines.blueprint.predicate import Fact, OnEvery
+from fournines.blueprint.snapshot import Probe
+from fournines.blueprint.steps import Gate, Service
+from fournines.blueprint.unit_active import active
+from fournines.layers.layer import Site
+from fournines.layers.ovn.health import raft_nodes
+from fournines.layers.shipped_library import UNIT_STATUS, library, script
+
+UNIT, SCRIPT = "fournines-port-events.service", "/usr/lib/fournines/repeat_port_events.py"
+RUNS = "ovn.port events"
+_UNIT_FILE = f"/etc/systemd/system/{UNIT}"
+_READY_S = 20.0
+
+
+def _is_needed(site: Site) -> bool:
+    return "nova" in site.cluster.specs.api.services
+
+
+def files(site: Site) -> tuple[NodeFile, ...]:
+    """It runs as root, whom both databases admit on their local sockets."""
+    if not _is_needed(site):
+        return ()
+    unit = systemd.document({
+        "Unit": {"Description": "Repeats the port events that Neutron or Nova has missed",
+                 "StartLimitIntervalSec": 0},
+        "Service": {"ExecStart": systemd.command((SCRIPT,)), "NotifyAccess": "main", "Restart": "always",
+                    "RestartSec": site.timers.seconds("systemd.restart_delay")},
+        "Install": {"WantedBy": "multi-user.target"}})
+    return (NodeFile(_UNIT_FILE, systemd.emit(unit).encode()), script("ovn", SCRIPT), *library("unit_status"))
+
+
+def services(site: Site) -> tuple[Service, ...]:
+    """The daemon."""
+    if not _is_needed(site):
+        return ()
+    watched = (_UNIT_FILE, SCRIPT, UNIT_STATUS)
+    return (Service(UNIT, raft_nodes(site.cluster), watched, Gate(Fact(RUNS), _READY_S)),)
+
+
+def probes(site: Site) -> tuple[Probe, ...]:
+    """Whether it runs."""
+    return (active(RUNS, UNIT, raft_nodes(site.cluster)),) if _is_needed(site) else ()
+
+
+def invariants(site: Site) -> tuple[Invariant, ...]:
+    """Without it, instances that start soon after a controller's loss may end in ERROR."""
+    if not _is_needed(site):
+        return ()
+    return (Invariant("missed port events are repeated beside every northbound database",
+                      OnEvery(raft_nodes(site.cluster), Fact(RUNS)),
+                      f"see journalctl -u {UNIT} on that node; then: fournines apply"),)
