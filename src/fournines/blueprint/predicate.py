@@ -33,10 +33,6 @@ class Predicate(Protocol):
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation: ...
 
 
-def evaluate(predicate: Predicate, snapshot: Snapshot, node: str) -> Evaluation:
-    return predicate.evaluate(snapshot, node)
-
-
 class Test(StrEnum):
     """How a fact is compared."""
 

@@ -8,6 +8,7 @@ from ipaddress import IPv4Address
 from typing import TypeAlias
 from urllib.parse import quote
 
+from fournines.artifacts import systemd
 from fournines.artifacts.document import Scalar, notice
 from fournines.blueprint.contribution import BrokerAccount
 from fournines.cluster.topology import Cluster, Node
@@ -85,22 +86,31 @@ def messaging(site: Site, account: BrokerAccount) -> Mapping[str, Section]:
     }
 
 
-def rpc_server_variables(site: Site, node: Node, service: str) -> list[str]:
-    """``Environment=`` of a daemon that must lose no message when it stops. It needs a ``lock_path``.
+def rpc_server(site: Site, node: Node, service: str,
+               variables: Sequence[str] = ()) -> dict[str, systemd.Value]:
+    """The unit's settings for a daemon that takes RPC requests, with further environment ``variables``.
 
-    Without the queue manager, oslo.messaging deletes its fanout queue before it disconnects. While it waits
-    for the answer, it acknowledges and drops every message that was delivered since the stop began.
+    It must lose no message when it stops. Without the queue manager, which needs a ``lock_path``,
+    oslo.messaging deletes its fanout queue before it disconnects. While it waits for the answer, it
+    acknowledges and drops every message that was delivered since the stop began.
 
     The APIs and commands that share the daemon's file keep their random queue names. The boot ID keeps a node
     that returns away from queues that hold stale messages, or have expired without its broker.
+
+    Its Guru Meditation Reports go to a private folder, where ``repair`` reads them.
     """
-    options = {"use_queue_manager": "true", "processname": "%N-%b"}
-    # The environment would override the operator's own choice.
-    is_configured = any(option.service == service and option.name in options
-                        for option in (*site.cluster.config, *node.config))
-    if is_configured or site.release.oslo_messaging < _QUEUE_MANAGER_SINCE:
-        return []
-    return [f"OS_OSLO_MESSAGING_RABBIT__{name.upper()}={value}" for name, value in options.items()]
+    # The environment would override the operator's own choices.
+    configured = [option for option in (*site.cluster.config, *node.config) if option.service == service]
+    queue_manager = {"use_queue_manager": "true", "processname": "%N-%b"}
+    environment = list(variables)
+    if site.release.oslo_messaging >= _QUEUE_MANAGER_SINCE and not any(
+            option.name in queue_manager for option in configured):
+        for name, value in queue_manager.items():
+            environment.append(f"OS_OSLO_MESSAGING_RABBIT__{name.upper()}={value}")
+    if any(option.section == "oslo_reports" for option in configured):
+        return {"Environment": environment}
+    return {"Environment": [*environment, "OS_OSLO_REPORTS__LOG_DIR=%t/%N-reports"],
+            "RuntimeDirectory": "%N-reports", "RuntimeDirectoryMode": "0700"}
 
 
 def _broker_tls(site: Site, addresses: Sequence[IPv4Address]) -> Section:

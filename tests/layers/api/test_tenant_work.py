@@ -1,24 +1,21 @@
-"""The decisions about tenants' work. Its statements run against the real schemas in tests/lab/cloud_work."""
+"""The decisions about tenants' work. Its statements run against the real schemas in tests/upstream."""
 
 from __future__ import annotations
 
 import json
-import os
 import socket
 from datetime import datetime, timedelta
 from types import SimpleNamespace
 
 import pytest
 
-from fournines.api.operations.repair import Seen, choose
-from fournines.blueprint.contribution import StuckResource
 from fournines.blueprint.snapshot import Unreadable
 from fournines.layers.api.node import work_watchdog
-from fournines.layers.api.services.work import cinder, nova
+from fournines.layers.api.services.work import cinder
+from fournines.layers.api.services.work.description import CUT_OFF_S
 from fournines.layers.api.tenant_work import facts, watchdog
 from fournines.layers.api.tenant_work.pauses import Idle
-from fournines.layers.compute.restore.domains import Domain
-from fournines.layers.node import crashes, database_outages, rbd_watchers
+from fournines.layers.node import cut_off, rbd_watchers
 from fournines.layers.node.heartbeats import Heartbeats
 
 from .optional import cloud, content
@@ -52,107 +49,84 @@ def test_a_backdated_heartbeat_is_no_sign_of_life():
 
 
 class Scripted(work_watchdog.Watchdog):
-    """ctl1 records heartbeats, and so do the daemons of ctl2 that are in ``alive``."""
+    """ctl1 records a heartbeat at each poll, and so do the daemons of ctl2 that are in ``alive``."""
 
     def __init__(self, settings, alive):
         super().__init__(settings)
-        self.alive, self.polls, self.settled = alive, 0, []
+        self.alive, self.polls, self.settled_at = alive, 0, []
 
-    def query(self, sql, arguments=None):
+    def query(self, sql):
         self.polls += 1
         now = START + timedelta(seconds=10 * self.polls)
         return [("peer", "ctl1", now, 10),
                 *((name, "ctl2", now if name in self.alive else START, 10) for name in ("volume", "backup"))]
 
-    def settle(self, host, silent_s, last_beat):
-        self.settled.append((host, last_beat))
+    def settle(self, host):
+        self.settled_at.append((host, self.polls))
 
 
-@pytest.mark.parametrize(("alive", "answers", "is_dead"), [((), False, True), ((), True, False),
-                                                           (("volume",), False, False)])
-def test_a_controller_is_dead_only_if_all_its_daemons_are_silent_and_it_does_not_answer(
-        blueprint, monkeypatch, tmp_path, alive, answers, is_dead):
-    given = json.loads(content(blueprint, "ctl1", watchdog.SETTINGS))
-    given |= {"heartbeats": ["one"], "divert_unit": "", "has_heat": False, "cinder_work": [],
-              "marker": str(tmp_path / "m")}
-    monkeypatch.setattr(crashes, "restart_counts", lambda units: {})
-    settings = work_watchdog.Settings(**given)
-    monkeypatch.setattr(work_watchdog, "answers", lambda address, port: answers)
+def settings_of(blueprint, **changes):
+    return work_watchdog.Settings(**json.loads(content(blueprint, "ctl1", watchdog.SETTINGS)) | changes)
+
+
+@pytest.mark.parametrize(("alive", "answers_until", "first"), [
+    ((), 0, [("ctl2", 13)]), ((), 10, [("ctl2", 22)]), ((), 99, []), (("volume",), 0, [])])
+def test_a_controller_is_gone_after_two_minutes_without_a_heartbeat_or_an_answer(
+        blueprint, monkeypatch, alive, answers_until, first):
+    settings = settings_of(blueprint, heartbeats=["one"], when_silent=[], divert_unit="", has_heat=False,
+                           cinder_work=[])
     watching = Scripted(settings, alive)
-    for _ in range(12):
+    monkeypatch.setattr(cut_off, "answers", lambda address, port: watching.polls <= answers_until)
+    for _ in range(30):
         watching.poll()
-    assert set(watching.settled) == ({("ctl2", START)} if is_dead else set())
+    assert watching.settled_at[:1] == first
 
 
-def test_a_deletion_is_resumed_when_two_checks_find_it_unclaimed(blueprint, tmp_path):
-    given = json.loads(content(blueprint, "ctl1", watchdog.SETTINGS)) | {"marker": str(tmp_path / "m")}
-    watching, resumed = work_watchdog.Watchdog(work_watchdog.Settings(**given)), []
+@pytest.mark.parametrize(("checks", "killed_at_s"), [
+    ("+" + "-" * 7 + "+++", [80]), ("+" + "-" * 6 + "+---", []), ("++F+", [120])])
+def test_a_node_that_is_cut_off_or_frozen_for_too_long_ends_its_jobs(monkeypatch, checks, killed_at_s):
+    """A check every 10 s: the node is in touch (+), is not (-), or is and then freezes for 100 s (F)."""
+    now, killed = SimpleNamespace(seconds=0, place=0), []
+
+    def sleep(seconds):
+        now.seconds += 100 if checks[now.place] == "F" else 10
+        now.place += 1
+        if now.place == len(checks):
+            raise KeyboardInterrupt
+
+    monkeypatch.setattr(cut_off, "time", SimpleNamespace(monotonic=lambda: now.seconds, sleep=sleep))
+    monkeypatch.setattr(cut_off.subprocess, "run", lambda *_, **__: killed.append(now.seconds))
+    with pytest.raises(KeyboardInterrupt):
+        cut_off.watch(lambda: checks[now.place] != "-", CUT_OFF_S, ["a.service"])
+    assert killed == killed_at_s
+
+
+def test_an_outage_of_the_database_alone_is_no_reason_to_end_jobs():
+    with socket.socket() as refusing:
+        refusing.bind(("127.0.0.1", 0))
+        assert cut_off.is_in_touch(refusing.getsockname(), [refusing.getsockname()])
+
+
+def test_a_deletion_is_resumed_when_two_checks_find_it_unclaimed(blueprint):
+    watching, resumed = work_watchdog.Watchdog(settings_of(blueprint, cinder_work=[])), []
     checks = iter([[("lost",), ("quick",)], [("lost",), ("late",)], [("lost",), ("late",)], [("lost",)]])
     watching.query = lambda sql: next(checks)
-    watching.run = lambda argv: resumed.append(argv[len(given["cinder_work"]):])
+    watching.run = lambda argv: resumed.append(argv) or True
     for _ in range(4):
         watching.resume_deletions()
     assert resumed == [("resume", "lost"), ("resume", "late"), ("resume", "lost")]
 
 
-def test_a_crash_counts_but_neither_an_operator_s_restart_nor_a_crash_loop(tmp_path, monkeypatch):
-    counts = iter([2, 0, 1, 1, 2])   # systemctl restart sets the count to 0
-    monkeypatch.setattr(crashes, "restart_counts", lambda units: {"a.service": next(counts)})
-    watching = crashes.Crashes(("a.service",), tmp_path / "marker")
-    assert [len(watching.poll()) for _ in range(5)] == [0, 0, 1, 0, 0]
-
-
-def test_the_marker_of_an_earlier_boot_dates_a_power_loss(tmp_path, monkeypatch):
-    monkeypatch.setattr(crashes, "restart_counts", lambda units: {})
-    marker = tmp_path / "marker"
-    marker.write_text("another boot")
-    os.utime(marker, (60, 60))
-    watching = crashes.Crashes(("a.service",), marker)
-    assert [crash.at for crash in watching.poll()] == [datetime(1970, 1, 1, 0, 1)]
-    assert watching.poll() == []
-
-
-@pytest.mark.parametrize(("polls", "due_at_s"), [
-    ("+---+", [130]), ("+--+", []), ("+vvvvv+", []), ("+---vv+", [130]), ("+---+++-+", [170])])
-def test_an_outage_of_the_database_is_reported_once_after_a_grace_period(monkeypatch, polls, due_at_s):
-    """A poll every 10 s: the node's member works (+), only the VIP does (v), or neither (-)."""
-    now = SimpleNamespace(seconds=0, state="")
-    monkeypatch.setattr(database_outages, "time", SimpleNamespace(monotonic=lambda: now.seconds))
-    monkeypatch.setattr(database_outages, "greets", lambda address, port: now.state == "v")
-    outages, reported_at_s = database_outages.Outages("127.0.0.1", 3306), []
-    for number, state in enumerate(polls.ljust(30, "+")):
-        now.seconds, now.state = 10 * number, state
-        if outages.take_ended():
-            reported_at_s.append(now.seconds)
-        outages.observe(member_works=state == "+")
-    assert reported_at_s == due_at_s
-
-
 def test_an_accepted_connection_is_not_yet_a_database(monkeypatch):
-    monkeypatch.setattr(database_outages, "CONNECT_S", 0.05)
+    monkeypatch.setattr(cut_off, "CONNECT_S", 0.05)
     with socket.create_server(("127.0.0.1", 0)) as listener:
-        assert not database_outages.greets(*listener.getsockname())
-
-
-def test_the_rules_for_crashes_name_real_units_and_no_host(blueprint):
-    rules = json.loads(content(blueprint, "ctl1", watchdog.SETTINGS))["rules"]
-    for rule in filter(lambda rule: rule["lost_with"], rules):
-        assert set(rule["lost_with"]) <= {step.unit for step in blueprint.steps}
-        assert "%(host)s" not in rule["condition"]
+        assert not cut_off.greets(*listener.getsockname())
 
 
 def test_a_refused_connection_is_an_answer():
     with socket.socket() as bound:
         bound.bind(("127.0.0.1", 0))
-        assert work_watchdog.answers(*bound.getsockname())
-
-
-def test_no_rule_deletes_a_row_and_the_settings_hold_no_password(blueprint):
-    given = json.loads(content(blueprint, "ctl1", watchdog.SETTINGS))
-    assert {rule["table"].partition(".")[0] for rule in given["rules"]} == {
-        "cinder", "nova", "nova_api", "neutron", "octavia"}
-    assert not [rule for rule in given["rules"] if "deleted" in rule["change"]]
-    assert set(given["database"]) == {"unix_socket", "user"}
+        assert cut_off.answers(*bound.getsockname())
 
 
 @pytest.mark.parametrize(("exit_code", "output", "is_unused"), [
@@ -183,30 +157,3 @@ def test_the_probe_names_stuck_resources_and_busy_daemons():
 def test_a_failed_query_is_not_taken_for_an_idle_cloud(reply):
     with pytest.raises(Unreadable):
         facts.parse(reply)
-
-
-def outcome(listing, status, domains=(), unused=True, resource_id="r1"):
-    resource = StuckResource(listing.kind, resource_id, "p1", "cmp1", status, 1000, "ctl1@ceph#ceph 1")
-    remedy, reason = choose(listing, resource, Seen(domains, {"r1": unused}, {"r1": 2.0}))
-    return remedy.outcome if remedy else f"left: {reason}"
-
-
-VOLUMES, SERVERS = cinder.WORK.listings[0], nova.WORK.listings[0]
-WITH_VOLUME = Domain("i1", "cmp1", "active", frozenset({"r1"}))
-
-
-@pytest.mark.parametrize(("given", "expected"), [
-    ((VOLUMES, "restoring-backup"), "mark as error_restoring"),
-    ((VOLUMES, "restoring-backup", (), False), "left: it is not known that no client has the volume open"),
-    ((VOLUMES, "extending"), "left: it is not known that the back end has the size"),
-    ((VOLUMES, "detaching", (WITH_VOLUME,)), "mark as in-use"),
-    ((VOLUMES, "detaching"), "delete its attachments"),
-    ((VOLUMES, "detaching", None), "left: it is not known"),
-    ((VOLUMES, "deleting", (), True, "x'; DROP"), "left: its ID"),
-    ((SERVERS, "migrating", (Domain("r1", "cmp1", "active"),)), "end its task"),
-    ((SERVERS, "migrating", (Domain("r1", "cmp2", "active"),)), "left: it is not known"),
-    ((SERVERS, "migrating", (Domain("r1", "cmp1", "active"), Domain("r1", "cmp2", "paused"))), "left:"),
-    ((SERVERS, "migrating"), "mark as error"),
-])
-def test_repair_acts_only_on_what_libvirt_and_ceph_show(given, expected):
-    assert outcome(*given).startswith(expected)

@@ -1,14 +1,14 @@
-"""Repair tenants' resources that are stuck in a transitional state.
+"""Repair tenants' resources whose work is lost.
 
-The services' descriptions say what each state may become, and what libvirt or the back end must show first.
-Nothing is deleted, and a resource that may be half written is marked as failed.
+The services' descriptions say what each state may become, which daemons must be idle, and what libvirt or the
+back end must show first. No tenant's data are deleted, and what may be half written is marked as failed.
 """
 
 from __future__ import annotations
 
 import json
 import re
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import asdict, dataclass
 from functools import partial
 
@@ -17,66 +17,53 @@ from fournines.blueprint.contribution import StuckResource
 from fournines.blueprint.operation import Work
 from fournines.blueprint.predicate import Answers, FirstKnown
 from fournines.blueprint.requests import JsonValue, Run
-from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
+from fournines.blueprint.snapshot import Probe, Snapshot
 from fournines.blueprint.steps import On, Step
 from fournines.cluster.topology import COMPUTE
 from fournines.errors import Refused
-from fournines.layers.api.services.work.description import Evidence, Listing, Repair, unchanged_for
-from fournines.layers.api.tenant_work import facts, watchdog
+from fournines.layers.api.services.work.description import CHANGED, Evidence, Listing, Repair, unchanged_for
+from fournines.layers.api.tenant_work import facts, idleness, watchdog
+from fournines.layers.api.tenant_work.idleness import Suspects
 from fournines.layers.compute.restore import domains
-from fournines.layers.compute.restore.domains import Domain
 from fournines.layers.layer import Site
 from fournines.layers.node import rbd_watchers
 
 NOT_CONFIRMED = "the plan did not show this repair; run the command again"
-_DOMAINS = "compute.domains"
-_PLAIN = re.compile(r"[\w-]+")   # IDs and states, which become part of a statement
+YOUNG_S = 60   # an API changes a row before it sends the request
+_DOMAINS, _CANDIDATES = "compute.domains", "api.repairs"
+_PLAIN = re.compile(r"[\w-]+")   # IDs, which become part of a statement
 _GIB = 1 << 30
 
 
 @dataclass(frozen=True, slots=True)
-class Seen:
-    """What libvirt and Ceph show. A missing entry is unknown."""
+class Candidate:
+    """A repair whose condition holds for a stuck resource."""
 
-    domains: tuple[Domain, ...] | None
-    """Those of all computes. None if one did not answer."""
-    unused: Mapping[str, bool]
-    """By volume: whether no client has it open."""
-    size_gib: Mapping[str, float]
-
-    def shows(self, evidence: Evidence, resource: StuckResource) -> bool:
-        """Whether it is known to be true of the resource."""
-        if evidence is Evidence.NONE:
-            return True
-        if evidence is Evidence.UNUSED:
-            return self.unused.get(resource.id, False)
-        if evidence is Evidence.SAME_SIZE:
-            return f"{self.size_gib.get(resource.id, -1):g}" == resource.location.rpartition(" ")[2]
-        if self.domains is None:
-            return False
-        is_attached = any(resource.id in domain.volumes for domain in self.domains)
-        hosts = [domain.host for domain in self.domains if domain.uuid == resource.id]
-        return {Evidence.ATTACHED: is_attached, Evidence.DETACHED: not is_attached,
-                Evidence.ON_ITS_HOST: hosts == [resource.host], Evidence.NO_DOMAIN: not hosts}[evidence]
+    resource: StuckResource
+    listing: Listing
+    repair: Repair
+    changed_at: str
+    suspects: Suspects
+    related: str
+    """See ``Listing.related``."""
 
 
 def repair(ids: Collection[str] = (), *, older_than_s: float | None = None) -> Operation:
-    """Repair the stuck resources with these IDs, or all. With ``older_than_s``, a resource counts as stuck
-    after that long in one state."""
+    """Repair the stuck resources with these IDs, or all, if their work is proven lost. With ``older_than_s``,
+    a resource counts as stuck after that long in one state."""
     async def stages(context: Context) -> list[Stage]:
         site = context.site
-        listings = facts.listings(site.cluster) if "api" in site.cluster.layers else ()
-        if not listings:
+        if "api" not in site.cluster.layers or not facts.listings(site.cluster):
             raise Refused(f"no service of {site.cluster.name} has resources that can be stuck")
-        probe = facts.probe(site, older_than_s)
+        probe = facts.probe(site, older_than_s, [each for each in ids if _PLAIN.fullmatch(each)])
         stuck = _selected(await context.observe((probe,)), ids)
-        seen = _read(site, stuck, await context.observe(tuple(_probes(site, stuck))))
+        candidates = await _candidates(context, stuck)
+        seen = await _observe(context, candidates)
         steps, left = [], []
         for resource in stuck:
-            listing = listings[resource.source]
-            remedy, reason = choose(listing, resource, seen)
-            if remedy is not None:
-                step = _step(site, listing, resource, remedy)
+            chosen, reason = choose(site, resource, candidates, seen)
+            if chosen is not None:
+                step = _step(site, chosen)
                 if context.confirmed_steps is None or step.name in context.confirmed_steps:
                     steps.append(step)
                     continue
@@ -96,32 +83,84 @@ def _selected(snapshot: Snapshot, ids: Collection[str]) -> list[StuckResource]:
     if missing := sorted(set(ids) - {resource.id for resource in work.stuck}):
         raise Refused(f"not among the stuck resources: {', '.join(missing)}",
                       hint="fournines status lists them; for one that is not old enough, add --older-than")
-    return [resource for resource in work.stuck if not ids or resource.id in ids]
+    return list(work.stuck)
 
 
-def choose(listing: Listing, resource: StuckResource, seen: Seen) -> tuple[Repair | None, str]:
-    """The first repair whose evidence is there, or else the reason why there is none."""
-    if not (_PLAIN.fullmatch(resource.id) and _PLAIN.fullmatch(resource.status)):
-        return None, "its ID or state has unusual characters"
-    fitting = [remedy for remedy in listing.repairs if not remedy.states or resource.status in remedy.states]
-    for remedy in fitting:
-        if seen.shows(remedy.evidence, resource):
-            return remedy, ""
-    needed = ", or that ".join(remedy.evidence.value for remedy in fitting)
-    return None, "; ".join(filter(None, (needed and f"it is not known that {needed}", listing.advice)))
+def candidates_probe(site: Site, stuck: Sequence[StuckResource]) -> Probe:
+    """Its value is the candidates, with those of one resource in the order of their listing."""
+    listings, queries = facts.listings(site.cluster), []
+    for place, resource in enumerate(stuck):
+        listing = listings[resource.source]
+        for number, each in enumerate(listing.repairs if _PLAIN.fullmatch(resource.id) else ()):
+            queries.append(
+                f"SELECT JSON_ARRAY({place}, {number}, {CHANGED}, {listing.addressed}, {listing.related})"
+                f" FROM {listing.table} t WHERE t.{listing.key} = '{resource.id}' AND {listing.condition}"
+                f" AND {each.when} AND {unchanged_for(max(resource.for_s, YOUNG_S) - 1)};\n")
+
+    def parse(reply: JsonValue) -> tuple[Candidate, ...]:
+        found = []
+        for line in idleness.stdout(reply).splitlines():
+            place, number, changed_at, addressed, related = json.loads(line)
+            listing = listings[stuck[place].source]
+            each = listing.repairs[number]
+            found.append(Candidate(stuck[place], listing, each, changed_at,
+                                   Suspects(each.daemons, addressed or ""), related or ""))
+        return tuple(found)
+
+    return Probe(_CANDIDATES, dict.fromkeys(site.controllers, facts.sql("".join(queries))), parse)
 
 
-def _step(site: Site, listing: Listing, resource: StuckResource, remedy: Repair) -> Step:
+async def _candidates(context: Context, stuck: Sequence[StuckResource]) -> tuple[Candidate, ...]:
+    snapshot = await context.observe((candidates_probe(context.site, stuck),))
+    for value in snapshot.known(_CANDIDATES).values():
+        if isinstance(value, tuple):
+            return value
+    raise Refused("no controller can read the database", hint="see fournines status")
+
+
+async def _observe(context: Context, candidates: Sequence[Candidate]) -> list[Snapshot]:
+    """The daemons, then the queues, then the daemons again with libvirt and Ceph."""
+    if not candidates:
+        return []
+    site = context.site
+    context.notice("asking the daemons for their jobs, and the broker for its queues")
+    jobs = idleness.jobs_probe(site, [each.suspects for each in candidates])
+    first = await context.observe((jobs,))
+    queues = await context.observe((idleness.queues_probe(site),))
+    last = await context.observe((jobs, *_evidence_probes(site, candidates)))
+    return [first.merged(queues), last]
+
+
+def choose(site: Site, resource: StuckResource, candidates: Sequence[Candidate],
+           seen: Sequence[Snapshot]) -> tuple[Candidate | None, str]:
+    """The first repair that has its proof, or else the reason why there is none."""
+    listing, needed = facts.listings(site.cluster)[resource.source], []
+    if resource.for_s < YOUNG_S and listing.repairs:
+        return None, "an API may still be sending its request"
+    for candidate in candidates:
+        if candidate.resource != resource:
+            continue
+        if doubt := idleness.doubt(site, candidate.suspects, resource.for_s, seen):
+            return None, f"its work may still be alive: {doubt}"
+        if _has_evidence(site, candidate, seen[-1]):
+            return candidate, ""
+        needed.append(candidate.repair.evidence.value)
+    unknown = f"it is not known that {', or that '.join(dict.fromkeys(needed))}" if needed else ""
+    return None, "; ".join(filter(None, (unknown, listing.advice))) or "it has just changed"
+
+
+def _step(site: Site, candidate: Candidate) -> Step:
     """One transaction, which changes nothing if the resource has changed since it was read."""
-    update = (f"UPDATE {listing.table} t SET {remedy.change} WHERE t.{listing.key} = '{resource.id}'"
-              f" AND {listing.condition} AND {listing.status} = '{resource.status}'"
-              f" AND {unchanged_for(resource.for_s - 1)}")
-    statements = ("BEGIN", update, f"SET @id = IF(ROW_COUNT(), BINARY '{resource.id}', NULL)",
-                  *remedy.further, "COMMIT")
-    evidence = "" if remedy.evidence is Evidence.NONE else f", and {remedy.evidence.value}"
+    resource, remedy = candidate.resource, candidate.repair
+    statements = candidate.listing.transaction(remedy, f"'{resource.id}'",
+                                               f"{CHANGED} = '{candidate.changed_at}'")
+    reason = f"{resource}, and no daemon has its work"
+    if remedy.evidence is not Evidence.NONE:
+        reason += f"; {remedy.evidence.value}"
+    if remedy.afterwards:
+        reason += f". Afterwards, {remedy.afterwards}"
     return Step(f"api: {resource.kind} {resource.id}: {remedy.outcome}", On.FIRST,
-                dict.fromkeys(site.controllers, (facts.sql(";\n".join(statements)),)),
-                f"{resource}{evidence}",
+                dict.fromkeys(site.controllers, (facts.sql(";\n".join(statements)),)), reason,
                 unless=FirstKnown(site.controllers, facts.NothingStuck(resource.id)),
                 only_if=Answers(facts.PROBE), refusal="the database does not answer; see fournines status")
 
@@ -130,56 +169,42 @@ def _computes(site: Site) -> list[str]:
     return [node.name for node in site.cluster.with_role(COMPUTE) if "compute" in site.cluster.layers]
 
 
-def _rbd(site: Site, resource: StuckResource, action: str) -> tuple[str, ...]:
-    if not resource.location:
-        return ()
-    return tuple(rbd_watchers.rbd_command(watchdog.rbd_commands(site.cluster), resource.location, action,
-                                          resource.id))
+def _evidence_probes(site: Site, candidates: Sequence[Candidate]) -> Iterator[Probe]:
+    if any(each.repair.evidence not in (Evidence.NONE, Evidence.SAME_SIZE) for each in candidates):
+        for name in _computes(site):
+            request = Run(domains.COMMAND, stdin=domains.source(), timeout_s=60.0)
+            yield Probe(f"{_DOMAINS} on {name}", {name: request}, partial(_parse_domains, name))
+    for each in candidates:
+        if each.repair.evidence is not Evidence.SAME_SIZE:
+            continue
+        backends, place = watchdog.rbd_commands(site.cluster), each.resource.location.partition(" ")[0]
+        if argv := rbd_watchers.rbd_command(backends, place, "info", each.related):
+            request = Run(tuple(argv), timeout_s=rbd_watchers.TIMEOUT_S)
+            requests = dict.fromkeys(site.controllers, request)
+            yield Probe(f"api.size of {each.resource.id}", requests, _parse_size)
 
 
-def _probes(site: Site, stuck: Sequence[StuckResource]) -> Iterator[Probe]:
-    if not stuck:
-        return
+def _has_evidence(site: Site, candidate: Candidate, snapshot: Snapshot) -> bool:
+    resource, evidence = candidate.resource, candidate.repair.evidence
+    if evidence is Evidence.NONE:
+        return True
+    if evidence is Evidence.SAME_SIZE:
+        recorded_gib = int(resource.location.rpartition(" ")[2])
+        return recorded_gib * _GIB in snapshot.known(f"api.size of {resource.id}").values()
+    users, hosts = [], []
     for name in _computes(site):
-        request = Run(domains.COMMAND, stdin=domains.source(), timeout_s=60.0)
-        yield Probe(f"{_DOMAINS} on {name}", {name: request}, partial(_parse_domains, name))
-    for resource in stuck:
-        for action, parse in (("status", _parse_unused), ("info", _parse_size)):
-            if argv := _rbd(site, resource, action):
-                request = Run(argv, timeout_s=rbd_watchers.TIMEOUT_S, check=False)
-                name = f"api.rbd {action} {resource.id}"
-                yield Probe(name, dict.fromkeys(site.controllers, request), parse)
+        found = snapshot.value(name, f"{_DOMAINS} on {name}")
+        if not isinstance(found, tuple):
+            return False
+        users += [domain.uuid for domain in found if resource.id in domain.volumes]
+        hosts += [name for domain in found if domain.uuid == resource.id]
+    return {Evidence.ATTACHED: users == [candidate.related], Evidence.DETACHED: not users,
+            Evidence.ON_ITS_HOST: hosts == [resource.host], Evidence.NO_DOMAIN: not hosts}[evidence]
 
 
-def _read(site: Site, stuck: Sequence[StuckResource], snapshot: Snapshot) -> Seen:
-    answers = [snapshot.value(name, f"{_DOMAINS} on {name}") for name in _computes(site)]
-    known = [answer for answer in answers if isinstance(answer, tuple)]
-    unused, size_gib = {}, {}
-    for resource in stuck:
-        statuses = snapshot.known(f"api.rbd status {resource.id}").values()
-        unused[resource.id] = any(statuses) or not _rbd(site, resource, "status")
-        for size in snapshot.known(f"api.rbd info {resource.id}").values():
-            size_gib[resource.id] = float(str(size))
-    every = tuple(domain for answer in known for domain in answer)
-    return Seen(every if len(known) == len(answers) else None, unused, size_gib)
+def _parse_domains(host: str, reply: JsonValue) -> tuple[domains.Domain, ...]:
+    return domains.parse(host, idleness.stdout(reply))
 
 
-def _result(reply: JsonValue) -> tuple[int, str]:
-    if not isinstance(reply, dict):
-        raise Unreadable("not the result of a command")
-    return int(str(reply["rc"])), str(reply["stdout"])
-
-
-def _parse_domains(host: str, reply: JsonValue) -> tuple[Domain, ...]:
-    return domains.parse(host, _result(reply)[1])
-
-
-def _parse_unused(reply: JsonValue) -> bool:
-    return rbd_watchers.has_no_watchers(*_result(reply))
-
-
-def _parse_size(reply: JsonValue) -> float:
-    exit_code, output = _result(reply)
-    if exit_code:
-        raise Unreadable("rbd info failed")
-    return float(json.loads(output)["size"] / _GIB)
+def _parse_size(reply: JsonValue) -> int:
+    return int(json.loads(idleness.stdout(reply))["size"])

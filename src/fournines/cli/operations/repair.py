@@ -37,9 +37,9 @@ def repair(
 ) -> int:
     """Free the volumes, backups, servers and load balancers that are stuck in a transitional state.
 
-    It looks at libvirt and Ceph, shows what each resource becomes, and asks. It deletes no data, and marks
-    whatever may be half written as failed, so that its owner can delete it and try again. A resource whose
-    real state it cannot tell is named and left alone.
+    It changes a resource only if no daemon has its work, and no request for one waits in a queue. It shows
+    what each becomes, and asks. It deletes no data, and marks whatever may be half written as failed, so that
+    its owner can delete it and try again. Any other resource is named with the reason, and left alone.
 
     Examples: `fournines repair --dry-run` · `fournines repair --older-than 5m --id 6f1c…`
     """

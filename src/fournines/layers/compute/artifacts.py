@@ -75,8 +75,7 @@ def _nova(site: Site, spec: ComputeSpec, node: Node) -> tuple[NodeFile, ...]:
     reserve = ["-+" + systemd.command(host_preparation.reserve_command(pages))] if pages else []
     command = (site.release.program("nova-compute"), f"--config-file={config}")
     service = {"User": "nova", "Group": "nova", "WorkingDirectory": "~",
-               "Environment": [*site.release.compute_variables,
-                               *oslo.rpc_server_variables(site, node, "nova")],
+               **oslo.rpc_server(site, node, "nova", site.release.compute_variables),
                "ExecStartPre": [*permitted, *secrets, *reserve],
                "ExecStart": systemd.command(command)}
     return (NodeFile(config, ini.emit(_nova_config(site, spec, node)).encode(), 0o640, "root", "nova",

@@ -24,7 +24,6 @@ from fournines.blueprint.predicate import (
     Predicate,
     Surely,
     Test,
-    evaluate,
     unless_false,
 )
 from fournines.blueprint.requests import JsonValue, Run, TcpConnect
@@ -159,7 +158,7 @@ class Complete:
 
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         fact = Fact(BROKER, "incomplete", desired=())
-        inner = evaluate(fact, snapshot, node)
+        inner = fact.evaluate(snapshot, node)
         if inner.truth is not False:
             return inner
         few = fact.seen(snapshot, node)

@@ -10,10 +10,11 @@ from collections.abc import Mapping, Sequence
 TIMEOUT_S = 20.0
 
 
-def rbd_command(backends: Mapping[str, Sequence[str]], place: str, action: str, volume: str) -> list[str]:
-    """The rbd command for a volume whose host is ``HOST@BACKEND#POOL``. Empty if that is not in Ceph."""
+def rbd_command(backends: Mapping[str, Sequence[str]], place: str, action: str, name_id: str) -> list[str]:
+    """The rbd command for a volume whose host is ``HOST@BACKEND#POOL``. Empty if that is not in Ceph. A
+    volume that has migrated has another ``name_id`` than its ID."""
     start = backends.get(place.partition("@")[2].partition("#")[0])
-    return [*start, action, "--format=json", f"volume-{volume}"] if start else []
+    return [*start, action, "--format=json", f"volume-{name_id}"] if start else []
 
 
 def has_no_watchers(exit_code: int, output: str) -> bool:
@@ -21,13 +22,13 @@ def has_no_watchers(exit_code: int, output: str) -> bool:
     return exit_code == errno.ENOENT or (exit_code == 0 and not json.loads(output)["watchers"])
 
 
-def is_unused(backends: Mapping[str, Sequence[str]], place: str, volume: str) -> bool:
-    """Whether no client is known to have it open. Other back ends delete a volume regardless."""
-    argv = rbd_command(backends, place, "status", volume)
+def may_be_open(backends: Mapping[str, Sequence[str]], place: str, name_id: str) -> bool:
+    """Whether Ceph lists a client, or does not answer. Other back ends keep no such list."""
+    argv = rbd_command(backends, place, "status", name_id)
     if not argv:
-        return True
+        return False
     try:
         done = subprocess.run(argv, capture_output=True, text=True, check=False, timeout=TIMEOUT_S)
     except subprocess.TimeoutExpired:
-        return False
-    return has_no_watchers(done.returncode, done.stdout)
+        return True
+    return not has_no_watchers(done.returncode, done.stdout)

@@ -1,8 +1,9 @@
 """Send Cinder's own RPC messages on behalf of a controller that cannot.
 
-    cinder_work.py divert HOST                       keep backups away from HOST, until it takes them again
-    cinder_work.py cleanup up|down HOST:RESOURCE...  have a live daemon clean up what HOST had claimed
-    cinder_work.py resume VOLUME...                  have a daemon take up deletions that none has claimed
+    cinder_work.py divert HOST               keep backups away from HOST, until it takes them again
+    cinder_work.py flush HOST                succeed once no request for HOST's backups waits in a queue
+    cinder_work.py cleanup HOST:RESOURCE...  have a live daemon clean up what HOST had claimed
+    cinder_work.py resume VOLUME...          have a daemon take up deletions that none has claimed
 
 Cinder's schedulers never forget a backup host, and ignore that it is disabled. They do skip one that reports
 its back end as down, so ``divert`` reports that for HOST. A live cinder-backup corrects it within a minute.
@@ -26,6 +27,7 @@ BINARY = TOPIC = "cinder-backup"
 SILENT = timedelta(seconds=30)
 LIVE_POLL_S, SILENT_POLL_S = 1.0, 5.0
 REMOVED_S = 30.0   # how long it goes on for a host whose record has been deleted
+RELAYED = "relayed"
 WITHDRAWN = {"backend_state": False, "driver_name": None, "availability_zone": None}
 
 
@@ -44,7 +46,7 @@ class Cinder:
         self.context = importlib.import_module("cinder.context").get_admin_context()
         self.scheduler = importlib.import_module("cinder.scheduler.rpcapi").SchedulerAPI()
         self.volumes = importlib.import_module("cinder.volume.rpcapi").VolumeAPI()
-        self.db: Any = importlib.import_module("cinder.db")
+        self.db: Any = importlib.import_module("cinder.db.api")
         self.backups = importlib.import_module("cinder.backup.rpcapi").BackupAPI()
 
     def backup_services(self) -> dict[str, Any]:
@@ -96,6 +98,10 @@ class Relay:
         if self._move(backup, "delete"):
             self._cinder.backups.delete_backup(context, backup)
 
+    def check_support_to_force_delete(self, context: Any) -> str:
+        """The only call without an effect. A real cinder-backup answers true or false."""
+        return RELAYED
+
     def publish_service_capabilities(self, context: Any) -> None:
         """The schedulers ask all hosts. This one has nothing to offer."""
 
@@ -136,12 +142,22 @@ def divert(cinder: Cinder, host: str) -> None:
         server.wait()
 
 
-def cleanup(cinder: Cinder, claims: list[str], *, is_up: bool) -> None:
+def flush(cinder: Cinder, host: str) -> None:
+    """Send a call behind the requests, on the way that they take. It raises if nothing answers."""
+    filters, with_deleted = {"host": host, "status": "creating"}, cinder.context.elevated(read_deleted="yes")
+    for backup in cinder.objects.BackupList.get_all(cinder.context, filters=filters):
+        volume = cinder.objects.Volume.get_by_id(with_deleted, backup.volume_id)
+        cinder.volumes.secure_file_operations_enabled(cinder.context, volume)
+    if cinder.backups.check_support_to_force_delete(cinder.context, host) != RELAYED:
+        sys.exit(f"cinder-backup on {host} is alive")
+
+
+def cleanup(cinder: Cinder, claims: list[str]) -> None:
     """What ``POST /workers/cleanup`` sends. Cinder itself checks again whether the service is up. It finds
     no service by ``service_id``."""
     for claim in claims:
         host, _, resource = claim.partition(":")
-        request = cinder.objects.CleanupRequest(host=host, resource_id=resource, is_up=is_up)
+        request = cinder.objects.CleanupRequest(host=host, resource_id=resource, is_up=False)
         cinder.scheduler.work_cleanup(cinder.context, request)
 
 
@@ -163,5 +179,7 @@ if __name__ == "__main__":
         divert(Cinder(), arguments[0])
     elif command == "resume":
         resume(Cinder(), arguments)
+    elif command == "flush":
+        flush(Cinder(), arguments[0])
     else:
-        cleanup(Cinder(), arguments[1:], is_up=arguments[0] == "up")
+        cleanup(Cinder(), arguments)

@@ -59,7 +59,7 @@ def _as_nova(*argv: str) -> Run:
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     """Its configuration, uWSGI settings and units."""
     layout, config = site.distribution.layout, f"--config-file={CONFIG}"
-    rpc_server = {"Environment": oslo.rpc_server_variables(site, node, "nova")}
+    rpc_server = oslo.rpc_server(site, node, "nova")
     return (
         NodeFile(CONFIG, ini.emit(_config(site, node)).encode(), 0o640, "root", "nova", secret=True),
         NodeFile(UWSGI, uwsgi.emit(site, node, API_WSGI)),

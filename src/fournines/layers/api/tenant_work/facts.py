@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import re
 from abc import ABC, abstractmethod
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
@@ -37,6 +37,8 @@ class WorkFacts:
     """By unit and host: how many resources of each kind it works on, without the stuck ones."""
     disabled: Mapping[tuple[str, str], str]
     """By unit and host: the reason."""
+    damaged: tuple[str, ...] = ()
+    """The corrections that have rows to change."""
 
     def jobs(self, unit: str, host: str) -> dict[str, int]:
         """What that daemon may be working on."""
@@ -54,13 +56,15 @@ def sql(statements: str, *options: str, check: bool = True) -> Run:
                stdin=statements, check=check)
 
 
-def _queries(cluster: Cluster, older_than_s: float | None) -> Iterator[str]:
+def _queries(cluster: Cluster, older_than_s: float | None, ids: Collection[str]) -> Iterator[str]:
     age = f"TIMESTAMPDIFF(SECOND, {CHANGED}, UTC_TIMESTAMP())"
     for source, listing in enumerate(listings(cluster)):
-        limit = str(STUCK_S if older_than_s is None else round(older_than_s))
-        if listing.slow and older_than_s is None:
-            limit = f"IF({listing.status} IN {sql_list(listing.slow)}, {SLOW_STUCK_S}, {STUCK_S})"
+        limit = f"IF({listing.slow}, {SLOW_STUCK_S}, {STUCK_S})"
+        if older_than_s is not None:
+            limit = str(round(older_than_s))
         rows = f"FROM {listing.table} t WHERE {listing.condition}"
+        if ids:
+            rows += f" AND t.{listing.key} IN {sql_list(ids)}"
         if listing.can_be_stuck:
             yield (f"SELECT JSON_ARRAY('stuck', '{listing.kind}', t.{listing.key}, {listing.project},"
                    f" {listing.host}, {listing.status}, {age}, {listing.location}, {source})"
@@ -72,12 +76,15 @@ def _queries(cluster: Cluster, older_than_s: float | None) -> Iterator[str]:
         if service.work.disabled:
             yield (f"WITH daemons (unit, host, reason) AS ({service.work.disabled})"
                    " SELECT JSON_ARRAY('disabled', unit, host, reason) FROM daemons")
+        for correction in service.work.corrections:
+            yield (f"SELECT JSON_ARRAY('damaged', '{correction.what}') FROM {correction.table} t"
+                   f" WHERE {correction.condition} LIMIT 1")
     yield "SELECT JSON_ARRAY('end') FROM keystone.project LIMIT 1"   # fails on a member without quorum
 
 
-def probe(site: Site, older_than_s: float | None = None) -> Probe:
-    """``older_than_s`` replaces the times after which a resource is stuck."""
-    statements = "".join(f"{query};\n" for query in _queries(site.cluster, older_than_s))
+def probe(site: Site, older_than_s: float | None = None, ids: Collection[str] = ()) -> Probe:
+    """``older_than_s`` replaces the times after which a resource is stuck. ``ids`` must be plain words."""
+    statements = "".join(f"{query};\n" for query in _queries(site.cluster, older_than_s, ids))
     return Probe(PROBE, dict.fromkeys(site.controllers, sql(statements, "--force", check=False)), parse,
                  costly=True)
 
@@ -93,6 +100,7 @@ def parse(reply: JsonValue) -> WorkFacts:
     stuck: list[StuckResource] = []
     running: dict[tuple[str, str], dict[str, int]] = {}
     disabled: dict[tuple[str, str], str] = {}
+    damaged: list[str] = []
     for line in output.splitlines():
         try:
             row: list[Any] = ["" if field is None else field for field in json.loads(line)]
@@ -108,7 +116,10 @@ def parse(reply: JsonValue) -> WorkFacts:
         elif tag == "disabled":
             unit, host, reason = fields
             disabled[unit, host] = reason
-    return WorkFacts(tuple(sorted(stuck, key=lambda resource: -resource.for_s)), running, disabled)
+        elif tag == "damaged":
+            damaged.extend(fields)
+    stuck.sort(key=lambda resource: -resource.for_s)
+    return WorkFacts(tuple(stuck), running, disabled, tuple(damaged))
 
 
 def known(snapshot: Snapshot) -> WorkFacts | None:
@@ -151,6 +162,19 @@ class NothingStuck(AboutWork):
 
     def __str__(self) -> str:
         return f"{self.resource} is not stuck" if self.resource else "no tenant's resource is stuck"
+
+
+@dataclass(frozen=True, slots=True)
+class Undamaged(AboutWork):
+    """One correction has no rows to change."""
+
+    what: str
+
+    def problem(self, facts: WorkFacts) -> str:
+        return f"there are {self.what}" if self.what in facts.damaged else ""
+
+    def __str__(self) -> str:
+        return f"there are no {self.what}"
 
 
 def invariant(site: Site) -> Invariant:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-from dataclasses import asdict
 
 from fournines.artifacts import systemd
 from fournines.blueprint.contribution import Contribution, Invariant
@@ -19,7 +18,7 @@ from fournines.layers.api import agent_check, procedures, units
 from fournines.layers.api.services import chosen
 from fournines.layers.api.services.variants import cinder_backends
 from fournines.layers.api.services.work import cinder
-from fournines.layers.api.services.work.description import DEAD_S
+from fournines.layers.api.services.work.description import CUT_OFF_S, DEAD_S
 from fournines.layers.api.settings import SQL_PORT
 from fournines.layers.layer import Site
 from fournines.layers.retired_units import retire
@@ -30,9 +29,7 @@ SETTINGS = "/etc/fournines/work-watchdog.json"
 DIVERT_UNIT, CINDER_SCRIPT = "fournines-divert-backups@{}.service", "/usr/lib/fournines/cinder_work.py"
 RUNS = "api.work_watchdog"
 _FORMER_UNIT = "fournines-stack-guard.service"
-_MODULES = ("crashes", "database_outages", "heartbeats", "heat_stacks", "rbd_watchers")
-_STATE = "fournines-work-watchdog"
-_MARKER = f"/var/lib/{_STATE}/running"
+_MODULES = ("cut_off", "heartbeats", "heat_stacks", "rbd_watchers", "unit_status")
 _SOCKET = "/run/mysqld/mysqld.sock"
 _READY_S, _SETTLE_S = 20.0, 600.0
 
@@ -67,8 +64,10 @@ def _cinder_command(site: Site, *arguments: str) -> tuple[str, ...]:
 def _settings(site: Site, node: Node) -> dict[str, object]:
     """The fields of the script's ``Settings``."""
     cluster, services = site.cluster, chosen(site.cluster)
-    has_cinder = _has_cinder_work(cluster)
+    has_cinder, has_backups = _has_cinder_work(cluster), runs_unit(cluster, cinder.BACKUP_UNIT)
     is_active_passive = oslo.one_address(cluster, "database") is not None
+    claiming = [unit for unit in (cinder.SCHEDULER_UNIT, cinder.VOLUME_UNIT, cinder.BACKUP_UNIT)
+                if runs_unit(cluster, unit)]
     return {
         "node": node.name,
         "controllers": {controller.name: str(controller.management) for controller in cluster.controllers},
@@ -77,15 +76,20 @@ def _settings(site: Site, node: Node) -> dict[str, object]:
         "database_vip": "" if is_active_passive else str(cluster.service_vip.address),
         "database_port": SQL_PORT,
         "dead_s": DEAD_S,
+        "cut_off_s": CUT_OFF_S,
+        "cut_off_units": [] if is_active_passive else claiming,
         "heartbeats": [service.work.heartbeats for service in services if service.work.heartbeats],
-        "rules": [asdict(rule) for service in services for rule in service.work.rules],
+        "when_silent": [service.work.when_silent for service in services if service.work.when_silent],
+        "claims": cinder.CLAIMS_OF_HOST if has_cinder else "",
+        "backups": cinder.BACKUPS_OF_HOST if has_backups else "",
+        "backup_repairs": {repair.outcome: cinder.BACKUPS.transaction(repair, "%(id)s", cinder.ON_HOST)
+                           for repair in cinder.BACKUPS.repairs},
         "rbd": rbd_commands(cluster) if has_cinder else {},
         "cinder_work": ("runuser", "-u", "cinder", "--", *_cinder_command(site)) if has_cinder else (),
-        "divert_unit": DIVERT_UNIT if runs_unit(cluster, cinder.BACKUP_UNIT) else "",
+        "divert_unit": DIVERT_UNIT if has_backups else "",
         # Only the node that has an active-passive database can read it.
         "diverters": (node.name,) if is_active_passive else site.controllers,
         "has_heat": any(service.name == "heat" for service in services),
-        "marker": _MARKER,
     }
 
 
@@ -105,8 +109,7 @@ def _own_files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     return (script("api", SCRIPT), *modules,
             NodeFile(SETTINGS, (json.dumps(_settings(site, node), indent=1) + "\n").encode(), 0o600),
             units.companion_file(site, UNIT, "root", "Settles the work of dead controllers",
-                                 (SCRIPT, SETTINGS),
-                                 {"StateDirectory": _STATE, "ExecStopPost": f"/bin/rm -f {_MARKER}"}))
+                                 (SCRIPT, SETTINGS), {"NotifyAccess": "main"}))
 
 
 def contribute(site: Site) -> Contribution:

@@ -20,12 +20,12 @@ from fournines.layers.api.services import cinder, scratch, work
 from fournines.layers.api.services.service import ApiService, Registry
 from fournines.layers.api.services.variants import cinder_backends, cinder_user_id
 from fournines.layers.api.services.work import cinder as cinder_work
+from fournines.layers.api.services.work.cinder import BACKUP_UNIT, SCHEDULER_UNIT, SINGLE_UNIT, VOLUME_UNIT
 from fournines.layers.api.units import WHILE_LOCKED
 from fournines.layers.layer import Site
 from fournines.layers.shipped_library import script
 
-SCHEDULER_UNIT, VOLUME_UNIT = "cinder-scheduler.service", cinder_work.VOLUME_UNIT
-SINGLE_UNIT, BACKUP_UNIT = "cinder-volume-single.service", cinder_work.BACKUP_UNIT
+_MANAGER_FOLDER = "/usr/lib/fournines/cinder"
 # A stopping daemon takes no new request, and has this long for those that it has.
 _GRACE_S = 300
 # glibc otherwise keeps freed buffers in up to eight arenas for each core, which add up to gigabytes.
@@ -41,6 +41,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     titles = {SCHEDULER_UNIT: "scheduler", VOLUME_UNIT: "volume service", BACKUP_UNIT: "backup service"}
     return (
         NodeFile(cinder.CONFIG, ini.emit(_config(site, node)).encode(), 0o640, "root", "cinder", secret=True),
+        script("api", f"{_MANAGER_FOLDER}/cinder_manager.py", 0o644),
         NodeFile(cinder.UWSGI, uwsgi.emit(site, node, cinder.CINDER_WSGI)),
         units.unit_file(site, cinder.UNIT, "cinder", "OpenStack Block Storage API",
                         uwsgi.command(cinder.UWSGI, site.distribution.layout), port=cinder.PORT),
@@ -62,14 +63,16 @@ def _single_unit(site: Site, node: Node, config: str) -> tuple[NodeFile, ...]:
 
 
 def _unit_settings(site: Site, node: Node, unit: str) -> dict[str, systemd.Value]:
-    cluster, variables = site.cluster, oslo.rpc_server_variables(site, node, "cinder")
+    cluster, variables = site.cluster, []
     if unit != SCHEDULER_UNIT:
         variables.append(_FEW_ARENAS)
     if unit == SINGLE_UNIT:   # the environment overrides cinder.conf
         names = ",".join(_not_clustered(cluster))
         variables.append(f"OS_DEFAULT__ENABLED_BACKENDS={names} OS_DEFAULT__CLUSTER=")
     converts = unit in (VOLUME_UNIT, SINGLE_UNIT)
-    return {"TimeoutStopSec": _GRACE_S + 30, "Environment": variables,
+    if converts:
+        variables.append(f"PYTHONPATH={_MANAGER_FOLDER}")
+    return {"TimeoutStopSec": _GRACE_S + 30, **oslo.rpc_server(site, node, "cinder", variables),
             "ExecStartPre": scratch.before_start(cluster, "cinder") if converts else ()}
 
 
@@ -83,6 +86,7 @@ def _config(site: Site, node: Node) -> ini.Document:
             "host": node.name,
             "my_ip": node.management,
             "cluster": cluster.name,
+            "volume_manager": "cinder_manager.VolumeManager",
             "graceful_shutdown_timeout": _GRACE_S,
             **cinder_backends.defaults(cluster),
             **({"image_conversion_dir": f"{scratch.directory(cluster, 'cinder')}/conversion"}

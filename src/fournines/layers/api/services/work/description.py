@@ -1,8 +1,8 @@
-"""How a service describes its daemons' work: where its database records it, and how it is settled.
+"""How a service describes its daemons' work: where its database records it, and how it is settled once lost.
 
 The SQL runs on a controller's own database member, which refuses it without quorum. Every change is one
-conditional UPDATE, so a resource that has moved on meanwhile is left alone. The APIs' ``os-reset_status``
-has no such condition, and ignores backups that never started.
+transaction that begins with a conditional UPDATE, so a resource that has moved on meanwhile is left alone.
+The APIs' ``os-reset_status`` has no such condition, and ignores backups that never started.
 """
 
 from __future__ import annotations
@@ -11,8 +11,10 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from enum import Enum
 
-DEAD_S = 90
-"""A controller is dead after it has missed the heartbeats of this long, which its peers did record."""
+DEAD_S = 120
+"""A controller is gone after it has missed the heartbeats of this long, which its peers did record."""
+CUT_OFF_S = 70
+"""A controller that is cut off for this long ends its own jobs. Its peers count ``DEAD_S`` after 85 s."""
 STUCK_S, SLOW_STUCK_S = 15 * 60, 6 * 3600
 """A resource is stuck after this long in one state, or in a state in which data are copied."""
 CHANGED = "COALESCE(t.updated_at, t.created_at)"
@@ -29,56 +31,44 @@ def unchanged_for(seconds: int) -> str:
     return f"{CHANGED} < UTC_TIMESTAMP() - INTERVAL {seconds} SECOND"
 
 
-INTERRUPTED = f"{CHANGED} <= %(until)s AND {unchanged_for(60)}"
-"""The row ``t`` was in its state when the controller died, or got there during the failover, and has not
-moved since. A message that a daemon has acknowledged is lost with it, and no row names that daemon."""
-
-
 @dataclass(frozen=True, slots=True)
-class Rule:
-    """One change that the work watchdog makes for a dead controller."""
+class Daemon:
+    """A kind of daemon that may have a resource's work."""
 
-    name: str
-    """The kind of resource, for the log."""
-    outcome: str
-    table: str
-    condition: str
-    """On the row ``t``. ``%(host)s`` is the controller, and ``%(until)s`` the end of its failover."""
-    change: str
-    """The assignments of the UPDATE."""
-    key: str = "id"
-    after_s: int = DEAD_S
-    """Less only for a change that a live daemon undoes by itself."""
-    writes_volume: bool = False
-    """Wait until no client has the volume open. A controller that is only cut off may still write to it."""
-    lost_with: tuple[str, ...] = ()
-    """The units that do not repair this when they start. The rule also applies after a crash of one."""
+    unit: str
+    topics: tuple[str, ...] = ()
+    """Of its RPC queues. A daemon without any has only work that began after it started."""
+    is_addressed: bool = False
+    """Requests go to one host, so only the daemon on ``Listing.addressed`` counts."""
 
 
 class Evidence(Enum):
-    """What ``repair`` must see outside the database before it changes a resource."""
+    """What ``repair`` must see outside the database, beyond idle daemons, before it changes a resource."""
 
     NONE = "nothing"
-    UNUSED = "no client has the volume open"
-    SAME_SIZE = "the back end has the size that Cinder records"
-    ATTACHED = "libvirt has the volume in an instance"
-    DETACHED = "libvirt has the volume in no instance"
-    ON_ITS_HOST = "libvirt has the instance only on the host that Nova records"
-    NO_DOMAIN = "libvirt has the instance on no host"
+    SAME_SIZE = "Ceph has the size that Cinder records"
+    ATTACHED = "libvirt has the volume in its server, and in no other"
+    DETACHED = "libvirt has the volume in no server"
+    ON_ITS_HOST = "libvirt has the server only on the host that Nova records"
+    NO_DOMAIN = "libvirt has the server on no host"
 
 
 @dataclass(frozen=True, slots=True)
 class Repair:
-    """What ``repair`` does with a stuck resource."""
+    """What becomes of a resource whose work is lost."""
 
-    states: tuple[str, ...]
-    """Those to which it applies. Empty for all."""
+    when: str
+    """A condition on the row ``t``."""
     outcome: str
     change: str
     """The assignments of the UPDATE."""
+    daemons: tuple[Daemon, ...]
+    """All that may have the work, or pass it on."""
     evidence: Evidence = Evidence.NONE
     further: tuple[str, ...] = ()
     """Statements for related rows. ``@id`` is the resource's ID, or NULL if it has moved on."""
+    afterwards: str = ""
+    """What is left for the operator."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,16 +85,42 @@ class Listing:
     """The node whose daemon works on it: empty if that is not recorded, or ``'*'`` if it may be any."""
     unit: str = ""
     """The unit of that daemon, if a stop should wait for this work."""
-    slow: tuple[str, ...] = ()
-    """The states in which data are copied."""
+    slow: str = "FALSE"
+    """The condition that data are being copied."""
     location: str = "''"
     """For a volume: ``HOST@BACKEND#POOL SIZE_GIB``."""
+    addressed: str = "NULL"
+    """The node to which its requests were sent. NULL if it may be any."""
+    related: str = "NULL"
+    """The ID that ``Evidence`` needs: of a volume's image in Ceph, or of an attachment's server."""
     can_be_stuck: bool = True
     """False for work that another listing already reports."""
     repairs: tuple[Repair, ...] = ()
     """The first that applies is used."""
     advice: str = ""
     """What the operator can do if none applies."""
+
+    def transaction(self, repair: Repair, resource: str, guard: str) -> tuple[str, ...]:
+        """The statements of a repair. ``resource`` is an SQL value, and ``guard`` a further condition."""
+        return ("BEGIN",
+                f"UPDATE {self.table} t SET {repair.change} WHERE t.{self.key} = {resource}"
+                f" AND {self.condition} AND {repair.when} AND {guard}",
+                f"SET @id = IF(ROW_COUNT(), BINARY {resource}, NULL)", *repair.further, "COMMIT")
+
+
+@dataclass(frozen=True, slots=True)
+class Correction:
+    """Rows that an earlier version of Fournines has left in a state from which their owner cannot go on."""
+
+    what: str
+    table: str
+    condition: str
+    """On the row ``t``."""
+    change: str
+
+    @property
+    def statement(self) -> str:
+        return f"UPDATE {self.table} t SET {self.change} WHERE {self.condition}"
 
 
 @dataclass(frozen=True, slots=True)
@@ -113,8 +129,10 @@ class DaemonWork:
 
     heartbeats: str = ""
     """A query for each daemon's ID, host, last heartbeat and the seconds between two."""
-    rules: tuple[Rule, ...] = ()
-    """In the order in which they are applied."""
+    when_silent: str = ""
+    """An UPDATE that keeps new work away from the silent controller ``%(host)s``. It must be one that a live
+    daemon undoes by itself."""
     listings: tuple[Listing, ...] = ()
     disabled: str = ""
     """A query for the unit, host and reason of each disabled daemon."""
+    corrections: tuple[Correction, ...] = ()

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from fournines.layers.api.services.work import IMAGE, LOAD_BALANCER, STACK, ZONE
 from fournines.layers.api.services.work.description import (
-    INTERRUPTED,
     TOUCH,
+    Correction,
+    Daemon,
     DaemonWork,
     Listing,
     Repair,
-    Rule,
     sql_list,
 )
 
@@ -17,15 +17,14 @@ from fournines.layers.api.services.work.description import (
 GLANCE = DaemonWork(listings=(
     Listing(IMAGE.name, "glance.images", f"t.deleted = 0 AND t.status IN {sql_list(IMAGE.transitional)}",
             project="t.owner", host="IF(t.status = 'importing', '*', '')", unit="glance-api.service",
-            slow=IMAGE.transitional, advice="its owner can delete it, and upload it again"),))
+            slow="TRUE", advice="its owner can delete it, and upload it again"),))
 
 # Each worker in the hash ring handles a share of OVN's events, such as that a port is up. Neutron drops one
 # after 120 s without a heartbeat. The row must stay: a worker that was only cut off would not add it again.
 NEUTRON_OVN = DaemonWork(
     heartbeats="SELECT node_uuid, hostname, updated_at, 15 FROM neutron.ovn_hash_ring",
-    rules=(Rule("Neutron worker", "taken out of the hash ring", "neutron.ovn_hash_ring",
-                "t.hostname = %(host)s AND t.updated_at > UTC_TIMESTAMP() - INTERVAL 120 SECOND",
-                "updated_at = updated_at - INTERVAL 120 SECOND", key="node_uuid", after_s=20),))
+    when_silent="UPDATE neutron.ovn_hash_ring SET updated_at = updated_at - INTERVAL 120 SECOND"
+                " WHERE hostname = %(host)s AND updated_at > UTC_TIMESTAMP() - INTERVAL 120 SECOND")
 
 # Heat records the engine of each resource; see heat_stacks.py.
 HEAT = DaemonWork(
@@ -33,20 +32,38 @@ HEAT = DaemonWork(
                " WHERE deleted_at IS NULL",
     listings=(Listing(STACK.name, "heat.stack",
                       "t.deleted_at IS NULL AND t.owner_id IS NULL AND t.status = 'IN_PROGRESS'",
-                      status="CONCAT(t.action, '_', t.status)", project="t.tenant", slow=STACK.transitional,
+                      status="CONCAT(t.action, '_', t.status)", project="t.tenant", slow="TRUE",
                       advice="run heat-manage reset_stack_status ID on a controller"),))
 
-# The OVN provider works in a thread of the API's worker, and needs less than a second.
-_PENDING = f"t.provisioning_status IN {sql_list(LOAD_BALANCER.transitional)}"
-_FAILED = f"provisioning_status = 'ERROR', {TOUCH}"
-_PARTS = ("member", "health_monitor", "pool", "listener")
+# The OVN provider works in a thread of the API's worker. Only an ACTIVE load balancer can be changed, so a
+# lost change ends as one that the provider has failed: the innermost part in ERROR, its parents ACTIVE.
+_API = (Daemon("octavia-api.service"),)
+_PENDING = f"provisioning_status IN {sql_list(LOAD_BALANCER.transitional)}"
+_UPDATING = "provisioning_status = 'PENDING_UPDATE'"
+_FAILED, _ACTIVE = f"provisioning_status = 'ERROR', {TOUCH}", f"provisioning_status = 'ACTIVE', {TOUCH}"
+_OURS = "load_balancer_id = @id"
+_POOLS = f"SELECT id FROM octavia.pool WHERE {_OURS}"
+_FAIL_PARTS = (
+    *(f"UPDATE octavia.{part} SET {_FAILED} WHERE pool_id IN ({_POOLS}) AND {_PENDING}"
+      for part in ("member", "health_monitor")),
+    *(f"UPDATE octavia.{part} SET {_FAILED} WHERE {_OURS} AND {_PENDING}" for part in ("pool", "listener")))
+_RELEASE_PARENTS = (
+    f"UPDATE octavia.listener SET {_ACTIVE} WHERE {_OURS} AND {_UPDATING}"
+    f" AND EXISTS ({_POOLS} AND {_PENDING})",
+    *(f"UPDATE octavia.pool SET {_ACTIVE} WHERE {_OURS} AND {_UPDATING}"
+      f" AND id IN (SELECT pool_id FROM octavia.{part} WHERE {_PENDING})"
+      for part in ("member", "health_monitor")))
 OCTAVIA = DaemonWork(
-    rules=tuple(Rule(table.replace("_", " "), "marked as ERROR", f"octavia.{table}",
-                     f"{_PENDING} AND {INTERRUPTED}", _FAILED,
-                     lost_with=("octavia-api.service", "octavia-driver-agent.service"))
-                for table in (*_PARTS, "load_balancer")),
-    listings=(Listing(LOAD_BALANCER.name, "octavia.load_balancer", _PENDING, status="t.provisioning_status",
-                      repairs=(Repair((), "mark as ERROR", _FAILED),)),))
+    listings=(Listing(
+        LOAD_BALANCER.name, "octavia.load_balancer", f"t.{_PENDING}", status="t.provisioning_status",
+        repairs=(Repair(f"t.{_UPDATING}", "mark as ACTIVE, and the changed part as ERROR", _ACTIVE, _API,
+                        further=(*_RELEASE_PARENTS, *_FAIL_PARTS)),
+                 Repair(f"NOT t.{_UPDATING}", "mark as ERROR", f"{_FAILED}, operating_status = 'ERROR'", _API,
+                        further=_FAIL_PARTS))),),
+    # The provider sets the operating status to ERROR when it fails a load balancer itself.
+    corrections=(Correction(
+        "working load balancers in ERROR, which cannot be changed", "octavia.load_balancer",
+        "t.provisioning_status = 'ERROR' AND t.operating_status IN ('ONLINE', 'DEGRADED')", _ACTIVE),))
 
 # Designate's producers retry pending zones.
 DESIGNATE = DaemonWork(listings=(
