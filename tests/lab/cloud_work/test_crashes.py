@@ -1,4 +1,4 @@
-"""A daemon or a controller is back before its peers take it for dead."""
+"""Work is lost although no controller is gone: it is resumed, or named and then repaired."""
 
 from __future__ import annotations
 
@@ -6,43 +6,12 @@ import time
 
 import pytest
 
-from fournines.layers.api.tenant_work import watchdog
-from fournines.layers.node.database_outages import SHORTEST_S
-from lab.cloud_work.tenant import PATIENCE_S, member, sql
-from lab.conftest import eventually, on
+from lab.cloud_work.owner import owner_of_project
+from lab.cloud_work.tenant import member, sql
+from lab.conftest import on
 from lab.controlplane import ControlPlane
 
 pytestmark = pytest.mark.on_lab("cloud", area="cloud-loss")
-
-
-def await_log(plane: ControlPlane, node: str, text: str) -> None:
-    eventually(lambda: text in on(plane.lab, node, "journalctl", "--unit", watchdog.UNIT), text, PATIENCE_S)
-
-
-def test_work_whose_end_could_not_be_recorded_is_settled(plane: ControlPlane) -> None:
-    """The rows are those that a restore and a deletion leave if they fail without a database."""
-    with member(plane) as tenant:
-        restored, deleted = (tenant.create("volume create --size 1 lost") for _ in range(2))
-        tenant.wait_for("volume", ["available"] * 2)
-        backup = tenant.create(f"volume backup create {restored}")
-        tenant.wait_for("volume backup", ["available"])
-        sql(plane, f"""USE cinder;
-            UPDATE backups SET status = 'restoring', host = 'ctl1', restore_volume_id = '{restored}'
-                WHERE id = '{backup}';
-            UPDATE volumes SET status = 'restoring-backup' WHERE id = '{restored}';
-            UPDATE volumes SET status = 'deleting' WHERE id = '{deleted}';
-            INSERT INTO workers (updated_at, deleted, resource_type, resource_id, status, service_id)
-                SELECT UTC_TIMESTAMP(), 0, 'Volume', '{deleted}', 'deleting', id FROM services
-                WHERE deleted = 0 AND host LIKE 'ctl1@%'""")
-
-        machine = plane.lab.machine("ctl1")
-        machine.cut("management")
-        time.sleep(SHORTEST_S + 20)
-        machine.heal("management")
-
-        await_log(plane, "ctl1", f"this node had no database: backup {backup}")
-        tenant.wait_for("volume", ["error_restoring"])
-        assert tenant.statuses("volume backup") == ["available"]
 
 
 def test_a_deletion_that_was_lost_without_a_crash_is_resumed(plane: ControlPlane) -> None:
@@ -59,23 +28,32 @@ def test_a_deletion_that_was_lost_without_a_crash_is_resumed(plane: ControlPlane
         tenant.wait_for("volume", ["available"])
 
 
-def test_work_that_no_daemon_had_claimed_is_settled(plane: ControlPlane) -> None:
-    def lose_request(volume: str) -> None:
-        sql(plane, "UPDATE cinder.volumes SET status = 'creating', "
-                   f"updated_at = UTC_TIMESTAMP() - INTERVAL 1 MINUTE WHERE id = '{volume}'")
+def test_work_that_no_dead_daemon_had_claimed_is_named_and_can_be_deleted(plane: ControlPlane) -> None:
+    """The rows are those of requests that were lost before a daemon had recorded them, and of a restore whose
+    end could not be recorded."""
+    with owner_of_project(plane) as owner:
+        unscheduled, unclaimed, source, target = owner.volumes(4)
+        lost, restored = owner.backup_of(source), owner.backup_of(target)
+        changes = {
+            unscheduled: ("volumes", "status = 'creating', host = NULL"),
+            unclaimed: ("volumes", "status = 'creating'"),
+            source: ("volumes", "status = 'backing-up'"),
+            lost: ("backups", "status = 'creating', host = NULL"),
+            target: ("volumes", "status = 'restoring-backup'"),
+            restored: ("backups", f"status = 'restoring', host = 'ctl1', restore_volume_id = '{target}'")}
+        for resource, (table, change) in changes.items():
+            sql(plane, f"UPDATE cinder.{table} SET {change}, updated_at = UTC_TIMESTAMP() - INTERVAL 7 HOUR"
+                       f" WHERE id = '{resource}'")
+        before = owner.statuses("volume"), owner.statuses("backup")
 
-    with member(plane) as tenant:
-        first, second = (tenant.create("volume create --size 1 lost") for _ in range(2))
-        tenant.wait_for("volume", ["available"] * 2)
-
-        lose_request(first)
         on(plane.lab, "ctl3", "systemctl", "kill", "--signal=KILL", "cinder-scheduler")
-        await_log(plane, "ctl3", f"cinder-scheduler.service has crashed: volume {first}")
+        time.sleep(30)
 
-        machine = plane.lab.machine("ctl3")
-        machine.power_off()
-        machine.power_on()
-        machine.wait_up()
-        lose_request(second)
-        await_log(plane, "ctl3", f"this node was not shut down: volume {second}")
-        assert tenant.statuses("volume") == ["error"] * 2
+        assert (owner.statuses("volume"), owner.statuses("backup")) == before
+        assert {each["id"] for each in plane.run("status", "--json").data["stuck"]} >= set(changes)
+        owner.send("DELETE", "volume", f"/{unscheduled}").ok()
+        on(plane.lab, "ctl1", "rbd", "--id=cinder", "--pool=volumes", "remove", f"volume-{unscheduled}")
+        repaired = plane.run("repair", "--yes")
+        assert owner.statuses("volume") == {unclaimed: "error", source: "available",
+                                            target: "error_restoring"}, repaired.out + repaired.err
+        assert owner.statuses("backup") == {lost: "error", restored: "available"}

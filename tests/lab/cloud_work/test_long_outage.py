@@ -24,7 +24,7 @@ def leave_half_done(plane: ControlPlane, host: str, volumes: list[str], backup: 
     statements = [f"UPDATE cinder.backups SET status = 'creating', host = '{host}' WHERE id = '{backup}'"]
     for volume, status in zip(volumes, ("backing-up", "creating", "deleting", "uploading"), strict=True):
         statements.append(f"UPDATE cinder.volumes SET status = '{status}' WHERE id = '{volume}'")
-        if status in ("creating", "deleting"):
+        if status != "backing-up":
             statements.append(claim.format(volume, status))
     sql(plane, "; ".join(statements))
 

@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
-from concurrent.futures import ThreadPoolExecutor
+import time
 
 import pytest
 
 from fournines.drills.checkers.jobs import LATER_SUCCEED
 from fournines.layers.api.services.work.description import DEAD_S
-from fournines.layers.api.tenant_work import watchdog
-from lab.cloud_work.tenant import CONTROLLERS, PATIENCE_S, job_verdicts, member, sql
+from lab.cloud_work.owner import copies_held, owner_of_project
+from lab.cloud_work.tenant import CONTROLLERS, PATIENCE_S, job_verdicts, sql
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane
+from lab.rest import GLANCE
 
 pytestmark = pytest.mark.on_lab("cloud", area="cloud-loss")
 CEPH_PORTS = "{ 3300, 6789, 6800-7568 }"
@@ -19,7 +20,6 @@ CUT_OFF = ("table inet cut_off { chain in { type filter hook input priority -5; 
            f"tcp sport {CEPH_PORTS} accept; tcp dport {CEPH_PORTS} accept; meta l4proto != icmp drop; }}; "
            "chain out { type filter hook output priority -5; oif lo accept; "
            f"tcp sport {CEPH_PORTS} accept; tcp dport {CEPH_PORTS} accept; meta l4proto != icmp drop; }}; }}")
-RBD = "rbd --id cinder --pool volumes"
 
 
 def test_jobs_settle_while_the_controller_is_off_and_later_ones_succeed(plane: ControlPlane) -> None:
@@ -28,47 +28,63 @@ def test_jobs_settle_while_the_controller_is_off_and_later_ones_succeed(plane: C
     assert any("interrupted settle" in question for question in verdicts)
 
 
-def test_a_restore_on_a_cut_off_controller_leaves_no_half_written_volume(plane: ControlPlane) -> None:
-    """The controller reaches only Ceph. Its writer is held, as if the volume were large."""
-    def digest(volume: str, node: str) -> str:
-        return on(plane.lab, node, "sh", "-c", f"{RBD} export volume-{volume} - | head -c 256M | sha256sum")
+def test_what_it_had_claimed_settles_while_it_is_off(plane: ControlPlane) -> None:
+    """The upload is real. The other rows are those of a snapshot's deletion and of a backup from a clone."""
+    def claims() -> list[str]:
+        return sql(plane, "SELECT s.id, s.host FROM cinder.workers w JOIN cinder.services s"
+                          f" ON s.id = w.service_id WHERE w.resource_id = '{uploaded}'")
 
-    def status(node: str) -> list[str]:
-        return sql(plane, f"SELECT status FROM cinder.volumes WHERE id = '{target}' AND deleted = 0", node)
-
-    with member(plane) as tenant:
-        source, target = (tenant.create(f"volume create --size 1 {name}") for name in ("source", "target"))
-        tenant.wait_for("volume", ["available"] * 2)
-        on(plane.lab, "ctl1", "sh", "-c",
-           f"{RBD} bench --io-type write --io-size 1M --io-total 256M volume-{source}")
-        backup = tenant.create(f"volume backup create {source}")
-        tenant.wait_for("volume backup", ["available"])
-        hold = ("for i in $(seq 3000); do pid=$(pgrep -f '^rbd import-diff') && kill -STOP $pid && "
-                "echo $pid && exit; test -e /run/restoring-elsewhere && exit; sleep 0.01; done")
-        with ThreadPoolExecutor(3) as watchers:
-            held = {node: watchers.submit(on, plane.lab, node, "sh", "-c", hold) for node in CONTROLLERS}
-            tenant.run(f"volume backup restore --force {backup} {target}")
-            (host,) = sql(plane, f"SELECT host FROM cinder.backups WHERE id = '{backup}'")
-            writer = held[host].result()
-            for node in CONTROLLERS:
-                on(plane.lab, node, "touch", "/run/restoring-elsewhere")
+    with owner_of_project(plane) as owner:
+        uploaded, source, clone = owner.volumes(3)
+        backup, snapshot = owner.backup_of(source), owner.create("snapshot", volume_id=source)
+        owner.wait_for("snapshot", "available", snapshot)
+        upload = {"os-volume_upload_image": {"image_name": "lost", "disk_format": "raw"}}
+        image = owner.send("POST", "volume", f"/{uploaded}/action", upload).ok()["os-volume_upload_image"]
+        eventually(claims, "a daemon has claimed the upload")
+        service, host = claims()[0].removesuffix("@ceph").split()
+        plane.lab.machine(host).power_off()
         peer = next(node for node in CONTROLLERS if node != host)
-        for node in CONTROLLERS:
-            on(plane.lab, node, "rm", "/run/restoring-elsewhere")
+        time.sleep(30)
+        sql(plane, f"""USE cinder;
+            UPDATE backups SET status = 'creating', host = '{host}', temp_volume_id = '{clone}'
+                WHERE id = '{backup}';
+            UPDATE volumes SET status = 'backing-up' WHERE id IN ('{source}', '{clone}');
+            UPDATE snapshots SET status = 'deleting' WHERE id = '{snapshot}';
+            INSERT INTO workers (updated_at, deleted, resource_type, resource_id, status, service_id)
+                VALUES (UTC_TIMESTAMP(), 0, 'Snapshot', '{snapshot}', 'deleting', {service})""", peer)
+        assert owner.statuses("volume")[uploaded] == "uploading"
 
-        on(plane.lab, host, "nft", CUT_OFF)
-        try:
-            eventually(lambda: f"volume {target} may still be open" in
-                       on(plane.lab, peer, "journalctl", "--unit", watchdog.UNIT),
-                       "the watchdog waits", 4 * DEAD_S)
-            assert status(peer) == ["restoring-backup"]
-            assert tenant.attempt(f"volume delete {target}").code != 0
-        finally:
-            on(plane.lab, host, "kill", "-CONT", writer)
-            on(plane.lab, host, "nft", "delete table inet cut_off")
+        owner.wait_for("volume", "available", uploaded, source)
+        owner.wait_for("backup", "error", backup)
+        owner.wait_for("snapshot", None, snapshot)
+        owner.wait_for("volume", None, clone)
+        owner.user.send("DELETE", GLANCE, f"/v2/images/{image['image_id']}").ok()
+
+
+def test_a_cut_off_controller_ends_its_restore_before_the_others_settle_it(plane: ControlPlane) -> None:
+    """The controller reaches only Ceph, so it could go on writing."""
+    def writers() -> str:
+        return on(plane.lab, host, "sh", "-c", "pgrep -f 'bin/rbd [i]mport-diff' || true")
+
+    def status() -> list[str]:
+        return sql(plane, f"SELECT status FROM cinder.volumes WHERE id = '{target}'", peer)
+
+    with owner_of_project(plane) as owner:
+        source, target = owner.volumes(2)
+        backup = owner.backup_of(source)
+        with copies_held(plane):
+            owner.send("POST", "backup", f"/{backup}/restore", {"restore": {"volume_id": target}}).ok()
+            (host,) = sql(plane, f"SELECT host FROM cinder.backups WHERE id = '{backup}'")
+            peer = next(node for node in CONTROLLERS if node != host)
+            eventually(writers, "the restore runs")
+            on(plane.lab, host, "nft", CUT_OFF)
+            try:
+                eventually(lambda: not writers(), "the restore is ended", DEAD_S)
+                assert status() == ["restoring-backup"]
+                eventually(lambda: status() == ["error_restoring"], "the restore is settled", PATIENCE_S)
+            finally:
+                on(plane.lab, host, "nft", "delete table inet cut_off")
 
         plane.wait_healthy()
-        eventually(lambda: status(peer) != ["restoring-backup"], "the restore has ended", PATIENCE_S)
-        print("the volume is", status(peer))
-        assert status(peer) == ["error_restoring"] or digest(target, peer) == digest(source, peer)
-        tenant.wait_for("volume backup", ["available"])
+        assert owner.statuses("volume") == {source: "available", target: "error_restoring"}
+        assert owner.statuses("backup") == {backup: "available"}

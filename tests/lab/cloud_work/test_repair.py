@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from fournines.layers.api.tenant_work.facts import NothingStuck
+from lab.cloud_work.owner import owner_of_project
 from lab.cloud_work.tenant import member, sql
 from lab.controlplane import ControlPlane
 
@@ -42,3 +43,16 @@ def test_stuck_resources_are_named_and_repaired(plane: ControlPlane) -> None:
     assert f"not repaired: volume {volumes['retyping']}" in repaired.err
     assert after == {"downloading": "error", "extending": "available", "detaching": "available",
                      "retyping": "retyping"}
+
+
+def test_a_server_whose_request_to_unshelve_was_lost_can_be_unshelved_again(plane: ControlPlane) -> None:
+    with owner_of_project(plane) as owner:
+        server = owner.shelved_server(*owner.volumes(1))
+        sql(plane, "UPDATE nova.instances SET task_state = 'unshelving', "
+                   f"updated_at = UTC_TIMESTAMP() - INTERVAL 1 HOUR WHERE uuid = '{server}'")
+
+        repaired = plane.run("repair", "--id", server, "--yes")
+
+        assert (repaired.code, "not repaired" in repaired.err) == (0, False), repaired.out + repaired.err
+        owner.act("server", server, "unshelve")
+        owner.wait_for("server", "ACTIVE", server)
