@@ -1,5 +1,6 @@
 """Runs HAProxy and three memcached without a cache flusher in a network namespace, for test_stale_cache.py.
-Arguments: the configuration, and HAProxy's statistics socket. Prints whether each entry was still there."""
+Arguments: the configuration, and the folder with HAProxy's socket and any certificates. Prints whether each
+entry was still there."""
 
 from __future__ import annotations
 
@@ -11,14 +12,18 @@ import sys
 import time
 from collections.abc import Callable
 from contextlib import ExitStack, suppress
+from pathlib import Path
 
 from stage import MEMBERS, VIP, haproxy
 
 PORT, TIMEOUT_S = 11211, 30.0
+FOLDER = Path(sys.argv[2])
+HAS_TLS = (FOLDER / "node.pem").exists()
+ENTRANCE, CHECKS, CHECKED_PORT = ("127.0.0.2", "cache_checks", 11212) if HAS_TLS else (VIP, "cache", PORT)
 NAMES = {address: f"ctl{number}" for number, address in enumerate(MEMBERS, 1)}
 
 
-def ask(command: str, host: str = VIP) -> str:
+def ask(command: str, host: str = ENTRANCE) -> str:
     with socket.create_connection((host, PORT), 2) as connection, connection.makefile("rw") as stream:
         stream.write(f"{command}\r\nquit\r\n")
         stream.flush()
@@ -27,7 +32,7 @@ def ask(command: str, host: str = VIP) -> str:
 
 def tell_haproxy(command: str) -> str:
     with socket.socket(socket.AF_UNIX) as connection:
-        connection.connect(sys.argv[2])
+        connection.connect(str(FOLDER / "admin"))
         connection.sendall(f"{command}\n".encode())
         with connection.makefile() as stream:
             return stream.read()
@@ -45,12 +50,12 @@ def until(condition: Callable[[], object]) -> None:
 
 def is_up(member: str) -> bool:
     rows = (line.split(",") for line in tell_haproxy("show stat").splitlines())
-    return next(row[17] for row in rows if row[:2] == ["cache", NAMES[member]]).startswith("UP")
+    return next(row[17] for row in rows if row[:2] == [CHECKS, NAMES[member]]).startswith("UP")
 
 
 def active() -> str:
     settings = ask("stats settings")
-    return next((member for member in MEMBERS if f"inter {member}" in settings), "")
+    return next((member for member in MEMBERS if member in settings), "")
 
 
 def grant() -> None:
@@ -59,10 +64,10 @@ def grant() -> None:
 
 def lose(member: str, meanwhile: Callable[[], object]) -> bool:
     """Have HAProxy find it down. Returns whether it has its entry as soon as it is up again."""
-    tell_haproxy(f"set server cache/{NAMES[member]} check-port 9")
+    tell_haproxy(f"set server {CHECKS}/{NAMES[member]} check-port 9")
     until(lambda: not is_up(member))
     meanwhile()
-    tell_haproxy(f"set server cache/{NAMES[member]} check-port {PORT}")
+    tell_haproxy(f"set server {CHECKS}/{NAMES[member]} check-port {CHECKED_PORT}")
     until(lambda: is_up(member))
     return "admin" in ask("get role", member)
 
@@ -93,12 +98,19 @@ def play(instances: dict[str, subprocess.Popen[bytes]]) -> dict[str, bool]:
     return kept
 
 
+def listening(member: str) -> tuple[str, ...]:
+    if not HAS_TLS:
+        return ("-l", f"{member}:{PORT}")
+    return ("-l", f"notls:{member}:{PORT},{member}:{CHECKED_PORT}", "--enable-ssl", "-o",
+            f"ssl_chain_cert={FOLDER}/node.pem,ssl_key={FOLDER}/node.pem,ssl_session_cache")
+
+
 def main() -> None:
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
     with ExitStack() as stack:
         instances = {}
         for member in MEMBERS:
-            instances[member] = subprocess.Popen(["memcached", "-u", "nobody", "-l", member, "-p", str(PORT)])
+            instances[member] = subprocess.Popen(["memcached", "-u", "root", *listening(member)])
             stack.callback(instances[member].kill)
             until(lambda member=member: ask("version", member))
         with haproxy(0):

@@ -13,14 +13,15 @@ from fournines.blueprint.contribution import Listener
 from fournines.layers.loadbalancer.tls_config import Line
 
 
-def exchange(listener: Listener) -> Iterator[Line]:
-    """The rules after ``tcp-check connect``. They cannot have conditions, so they compute with 0 and 1."""
+def exchange(listener: Listener, checked_by: str) -> Iterator[Line]:
+    """The rules after ``tcp-check connect``, for the backend ``checked_by``. They cannot have conditions, so
+    they compute with 0 and 1."""
     name = listener.name
     yield _set("id", "srv_id")
     yield _set("is_down", "int(0)")
     # srv_is_up takes only a constant name. Servers are numbered from 1, in their order.
     for number, member in enumerate(listener.members, 1):
-        is_this_one_and_down = f"srv_is_up({name}/{member}),not,mul({number}),sub(check.id),not"
+        is_this_one_and_down = f"srv_is_up({checked_by}/{member}),not,mul({number}),sub(check.id),not"
         yield _set("is_down", f"{is_this_one_and_down},or(check.is_down)")
     # The second rule has no effect until the stick table has its entry.
     yield _set("is_replaced", "int(0)")

@@ -172,7 +172,7 @@ def _listener(site: Site, listener: Listener, node: Node) -> Iterator[Line]:
     if connects_from_vip(site, listener):
         yield ("source", str(vip.address))
     tracks = checked_by(site, listener) != listener.name
-    yield from () if tracks else _check(timers, listener)
+    yield from () if tracks else _check(site, listener)
     checks = () if tracks else _check_options(timers, listener)
     yield ("default-server", *checks, *_maxconn(listener), *_slowstart(timers, listener),
            *_on_failure(timers))
@@ -204,7 +204,7 @@ def _server(site: Site, listener: Listener, node: Node, name: str) -> Line:
 
 def _checking_backend(site: Site, listener: Listener, node: Node) -> Iterator[Line]:
     yield ("mode", listener.mode)
-    yield from _check(site.timers, listener)
+    yield from _check(site, listener)
     yield from member_tls.check_timeouts(site.timers, listener)
     yield ("default-server", *_check_options(site.timers, listener))
     yield from (_server(site, listener, node, name) for name in listener.members)
@@ -264,8 +264,8 @@ def _tcp(timers: Timers, listener: Listener) -> Iterator[Line]:
         yield ("clitcpka-cnt", timers.count("tcp.sql_keepalive_probes"))
 
 
-def _check(timers: Timers, listener: Listener) -> Iterator[Line]:
-    yield ("timeout", "check", _ms(timers, f"haproxy.{listener.kind}.check"))
+def _check(site: Site, listener: Listener) -> Iterator[Line]:
+    yield ("timeout", "check", _ms(site.timers, f"haproxy.{listener.kind}.check"))
     if listener.check_path:
         # oslo.middleware compiles a template for every plain-text response, which is half of a check's cost.
         accept = "application/json" if listener.kind == "api" else ""
@@ -278,7 +278,7 @@ def _check(timers: Timers, listener: Listener) -> Iterator[Line]:
     elif listener.kind == "cache":
         yield ("option", "tcp-check")
         yield member_tls.check_connect(listener)
-        yield from cache_check.exchange(listener)
+        yield from cache_check.exchange(listener, checked_by(site, listener))
 
 
 def _spread(site: Site, listener: Listener) -> Iterator[Line]:
