@@ -15,18 +15,23 @@ A test that takes the fixture ``sandbox`` runs once for each release that has a 
   Nova has cell0 and cell1. No daemon of OpenStack runs, unless the test calls ``start``.
 * Code in the test's own process reaches MariaDB as root through ``connect``, or at ``path(SOCKET)``.
 
+A module lists the source files that it tests in ``COVERS``, which test_coverage.py reads.
 The first run builds the files, which takes a few minutes; see images.py. It needs root on Debian.
 """
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
+from fournines.api.context import Opened, open_cluster
 from upstream import images
 from upstream.sandbox import Sandbox, started
+
+EXAMPLE = Path(__file__).parents[2] / "examples" / "everything.yaml"
 
 
 @pytest.fixture(scope="session", params=images.LOCKED)
@@ -40,6 +45,14 @@ def layers(locked: str) -> tuple[Path, Path]:
     if obstacle := images.obstacle():
         pytest.skip(obstacle)
     return images.layers_of(images.LOCKED[locked])
+
+
+@pytest.fixture(scope="session")
+def everything(locked: str, tmp_path_factory: pytest.TempPathFactory) -> Opened:
+    """The example that has every service, on that release."""
+    file = tmp_path_factory.mktemp("everything") / EXAMPLE.name
+    file.write_text(re.sub(r"(?m)^release: .*", f"release: {locked}", EXAMPLE.read_text()))
+    return open_cluster(file)
 
 
 @pytest.fixture

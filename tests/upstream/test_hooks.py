@@ -1,0 +1,185 @@
+"""Our paste filters and plugins load into each release's services, as we render them, and do their job."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from fournines.api.context import Opened
+from fournines.artifacts import ini
+from fournines.blueprint.files import NodeFile
+from fournines.layers.api.services import heat, masakari, swift
+from fournines.layers.api.services.telemetry import aodh, ceilometer_agents
+from fournines.layers.swift.artifacts import RINGS_SCRIPT
+from upstream.sandbox import Sandbox
+
+COVERS = ("layers/api/node/aodh_ownership.py", "layers/api/node/heat_ec2token.py",
+          "layers/api/node/masakari_evacuate.py", "layers/api/node/polling_guard",
+          "layers/swift/node/swift_default_quota.py", "layers/swift/node/swift_rings.py")
+# Nothing listens there.
+KEYSTONE = """
+[keystone_authtoken]
+auth_type = password
+auth_url = http://127.0.0.1:5000/v3
+www_authenticate_uri = http://127.0.0.1:5000/v3
+username = service
+password = not-secret
+user_domain_id = default
+"""
+
+
+@pytest.fixture(scope="session")
+def rendered(everything: Opened) -> dict[str, NodeFile]:
+    """A controller's files, by path."""
+    return {file.path: file for file in everything.blueprint_with_placeholders().files["ctl1"]}
+
+
+def install(sandbox: Sandbox, rendered: dict[str, NodeFile], *prefixes: str) -> None:
+    for path, file in rendered.items():
+        if path.startswith(prefixes):
+            sandbox.write(path, file.content.decode(), file.mode)
+
+
+def append(sandbox: Sandbox, path: str, text: str) -> None:
+    sandbox.write(path, sandbox.path(path).read_text() + text)
+
+
+def result(sandbox: Sandbox, folder: str, program: str) -> object:
+    """The value of ``found`` in a program that has ``folder`` on its import path."""
+    start, end = f"import json, sys; sys.path.append({folder!r})", "print(json.dumps(found))"
+    return json.loads(sandbox.python("\n".join((start, program, end))).splitlines()[-1])
+
+
+HEAT = """
+from webob import Request
+from heat.wsgi.cfn import application
+responses = (Request.blank(path).get_response(application) for path in (
+    "/healthcheck", "/v1/?Action=ListStacks", "/v1/?Action=ListStacks&AWSAccessKeyId=key&Signature=signed"))
+found = [[each.status_code, each.text.partition("<Code>")[2].partition("<")[0]] for each in responses]
+"""
+
+
+def test_heats_cloudformation_api_refuses_what_keystone_has_not_verified(
+        sandbox: Sandbox, rendered: dict[str, NodeFile]) -> None:
+    install(sandbox, rendered, heat.CFN_PASTE, heat.CFN_FILTERS + "/")
+    append(sandbox, heat.CONFIG, f"{KEYSTONE}[paste_deploy]\napi_paste_config = {heat.CFN_PASTE}\n")
+    assert result(sandbox, heat.CFN_FILTERS, HEAT) == [
+        [200, ""], [400, "IncompleteSignature"], [503, "ServiceUnavailable"]]
+
+
+AODH = """
+from importlib import metadata
+from webob import Request
+from aodh.api.controllers.v2 import alarms
+from aodh.wsgi.api import application
+import aodh_ownership
+found = {"statuses": [Request.blank(path).get_response(application).status_code
+                      for path in ("/healthcheck", "/v2/alarms")], "reads": {}}
+for entry in metadata.entry_points(group="aodh.alarm.rule"):
+    fields = {each.name for each in getattr(getattr(alarms.Alarm, f"{entry.name}_rule").datatype,
+                                            "_wsme_attributes", ())}
+    if entry.name.startswith("gnocchi"):
+        found["reads"][entry.name] = sorted(fields & {"metric", "metrics", "resource_id", "query"})
+"""
+
+
+def test_aodh_loads_our_filter_and_has_only_the_rules_on_gnocchi_that_it_checks(
+        sandbox: Sandbox, rendered: dict[str, NodeFile]) -> None:
+    install(sandbox, rendered, aodh.PASTE, aodh.FILTERS + "/")
+    append(sandbox, aodh.CONFIG, f"{KEYSTONE}[api]\npaste_config = {aodh.PASTE}\n")
+    assert result(sandbox, aodh.FILTERS, AODH) == {"statuses": [200, 401], "reads": {
+        "gnocchi_resources_threshold": ["metric", "resource_id"],
+        "gnocchi_aggregation_by_metrics_threshold": ["metrics"],
+        "gnocchi_aggregation_by_resources_threshold": ["metric", "query"]}}
+
+
+MASAKARI = """
+import inspect
+from novaclient.v2.servers import Server
+from masakari import conf, objects
+objects.register_all()
+conf.CONF([], project="masakari")
+from masakari.engine.drivers.taskflow import base, host_failure
+
+server = Server(None, {"id": "s1", "OS-EXT-STS:vm_state": "active",
+                       "OS-EXT-SRV-ATTR:hypervisor_hostname": "cmp1.example.org"}, loaded=True)
+class Nova:
+    def get_server(self, context, uuid):
+        return server
+
+stages = conf.CONF.taskflow_driver_recovery_flows.host_auto_failure_recovery_tasks
+tasks = [task for stage in ("pre", "main", "post") for task in base.get_recovery_flow(
+    stages[stage], context=None, novaclient=Nova(), update_host_method=None)]
+found = {"modules": [type(task).__module__.rpartition(".")[2] for task in tasks],
+         "state": tasks[-1]._get_state_and_host_of_instance(None, server),
+         "is_used": "self._get_state_and_host_of_instance(" in inspect.getsource(
+             host_failure.EvacuateInstancesTask._evacuate_and_confirm)}
+"""
+
+
+def test_masakari_evacuates_with_our_task_which_compares_short_names(
+        sandbox: Sandbox, rendered: dict[str, NodeFile]) -> None:
+    install(sandbox, rendered, masakari.TASKS + "/")
+    [workflow] = (section for section in ini.parse(rendered[masakari.CONFIG].content.decode(),
+                                                   ini.Dialect.OSLO).sections
+                  if section.name == "taskflow_driver_recovery_flows")
+    options = "".join(f"{entry.key} = {entry.value}\n" for entry in workflow.entries)
+    append(sandbox, masakari.CONFIG, f"[{workflow.name}]\n{options}")
+    assert result(sandbox, masakari.TASKS, MASAKARI) == {
+        "modules": ["host_failure", "host_failure", "masakari_evacuate"],
+        "state": ["active", "active", "cmp1"], "is_used": True}
+
+
+TOOZ = """
+import inspect
+from tooz.drivers import etcd3gw
+found = [etcd3gw.LOG.name, inspect.getsource(etcd3gw.Etcd3Driver.heartbeat),
+         etcd3gw.Etcd3Driver.GROUP_PREFIX.decode()]
+"""
+
+
+def test_tooz_logs_the_message_that_the_polling_watchdog_waits_for(sandbox: Sandbox,
+                                                                   rendered: dict[str, NodeFile]) -> None:
+    logger, heartbeat, prefix = result(sandbox, "", TOOZ)
+    assert f'*"{logger}"*"Created new lease"*' in rendered[ceilometer_agents.WATCHDOG].content.decode()
+    assert "Created new lease" in heartbeat
+    assert ceilometer_agents.GROUP.startswith(prefix)
+
+
+SWIFT = f"""
+from swift.common import swob, wsgi
+import swift_default_quota
+application = wsgi.loadapp("{swift.CONFIG}")
+found = {{"health": swob.Request.blank("/healthcheck").get_response(application).status_int}}
+
+def proxy(environ, start_response):
+    stored = {{"X-Account-Bytes-Used": "90", "X-Account-Object-Count": "1", "X-Account-Container-Count": "1"}}
+    if environ["PATH_INFO"] == "/v1/own":
+        stored["X-Account-Sysmeta-Quota-Bytes"] = "1000"
+    status = 204 if environ["REQUEST_METHOD"] == "HEAD" else 201
+    return swob.Response(status=status, headers=stored)(environ, start_response)
+
+limited = swift_default_quota.filter_factory({{}}, quota_bytes="100")(proxy)
+for account, size in (("default", 10), ("default", 11), ("own", 11)):
+    upload = swob.Request.blank(f"/v1/{{account}}/container/object", method="PUT", body=b"x" * size)
+    found[f"{{account}} {{size}}"] = upload.get_response(limited).status_int
+"""
+
+
+def test_swifts_proxy_starts_with_our_rings_and_enforces_the_default_quota(
+        sandbox: Sandbox, rendered: dict[str, NodeFile]) -> None:
+    def rings(*arguments: str) -> str:
+        return sandbox.run(*sandbox.release.python, RINGS_SCRIPT, *arguments)
+
+    install(sandbox, rendered, "/etc/swift/", "/etc/fournines/tls/", swift.FILTERS + "/", RINGS_SCRIPT)
+    sandbox.path("/var/lib/fournines/swift").mkdir(parents=True)
+    layout = json.loads(sandbox.path("/etc/swift/fournines-layout.json").read_text())
+    sandbox.write("/etc/swift/fournines-layout.json", json.dumps({**layout, "part_power": 4}))
+    assert "object: assigned 48 of 48 replicas" in rings("build")
+    assert "object: assigned 0 of 48 replicas" in rings("build")
+    node = next(iter(layout["devices"])).partition("/")[0]
+    assert json.loads(rings("share", node)) == {"nodes": [node], "replicas": 1}
+    assert json.loads(rings("handoffs", node)) == {"partitions": 0}
+    assert result(sandbox, swift.FILTERS, SWIFT) == {"health": 200, "default 10": 201, "default 11": 413,
+                                                     "own 11": 201}

@@ -1,0 +1,91 @@
+"""Our SQL statements do what they should in each release's real tables."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import replace
+
+from fournines.api.operations.backup import instances
+from fournines.drills.observe import liveness
+from fournines.layers.api.lifecycle import departure
+from fournines.layers.compute.restore import nova_database, reconcile
+from fournines.layers.compute.restore.domains import Domain
+from fournines.layers.compute.restore.reconcile import Correction
+from fournines.layers.database.backup import CLIENT
+from upstream.sandbox import Sandbox
+
+COVERS = ("api/operations/backup/instances.py", "drills/observe/liveness.py",
+          "layers/api/lifecycle/departure.py", "layers/compute/restore/nova_database.py")
+SERVER = "00000000-0000-0000-0000-000000000001"
+READ_WITH_NOVA = f"""
+import json
+from nova import config, context, objects
+from nova.compute import power_state
+objects.register_all()
+config.parse_args([])
+admin = context.get_admin_context()
+server = objects.Instance.get_by_uuid(admin, "{SERVER}", expected_attrs=["system_metadata"])
+service = objects.Service.get_by_compute_host(admin, server.host)
+print(json.dumps([server.host, server.node, server.compute_id, server.vm_state, server.locked,
+                  server.system_metadata, service.version,
+                  [power_state.RUNNING, power_state.PAUSED, power_state.SHUTDOWN, power_state.SUSPENDED]]))
+"""
+
+
+def test_a_restore_moves_and_locks_an_instance_as_nova_reads_it(sandbox: Sandbox) -> None:
+    def run(statements: str) -> str:
+        return sandbox.run(*CLIENT, stdin=statements)
+
+    sandbox.insert("nova.services", host="cmp1", binary="nova-compute", topic="compute", version=68,
+                   deleted=0)
+    node = sandbox.insert("nova.compute_nodes", host="cmp2", hypervisor_hostname="cmp2.example", deleted=0)
+    sandbox.insert("nova.instances", uuid=SERVER, display_name="web", host="cmp1", vm_state="stopped",
+                   power_state=4, task_state="migrating", deleted=0, hidden=0, auto_disk_config=0)
+    sandbox.insert("nova.block_device_mapping", instance_uuid=SERVER, volume_id="v1", deleted=0)
+    sandbox.insert("nova.migrations", instance_uuid=SERVER, status="running", source_compute="cmp1")
+    [old] = nova_database.parse_records(run(nova_database.RECORDS))
+    assert old == reconcile.Record(SERVER, "web", "cmp1", "stopped", 4, "migrating", frozenset({"v1"}))
+
+    domain = Domain(SERVER, "cmp2", "active", name="instance-0000002a", hypervisor="cmp2.example")
+    new = replace(old, host="cmp2", vm_state="active", power_state=reconcile.POWER["active"], task_state="")
+    run(nova_database.correct([Correction(old, new, domain.hypervisor, "cmp3 is down")], [domain], ["cmp3"]))
+    assert run(nova_database.MOVED).split() == [SERVER, "cmp2"]
+    run(nova_database.FINISH_MOVES)
+    assert run(nova_database.MOVED) == ""
+    assert sandbox.sql("SELECT status FROM nova.migrations") == [("error",)]
+    assert sandbox.insert("nova.instances", uuid="next", deleted=1) == 0x2b
+    assert json.loads(sandbox.python(READ_WITH_NOVA).splitlines()[-1]) == [
+        "cmp2", "cmp2.example", node, "active", True,
+        {"fournines_held": None, "locked_reason": "fournines restore: cmp3 is down"}, 68,
+        [reconcile.POWER[state] for state in ("active", "paused", "stopped", "suspended")]]
+
+    [held] = nova_database.parse_records(run(nova_database.RECORDS))
+    assert held == replace(new, held=True)
+    run(nova_database.correct([Correction(held, new)], [], []))
+    assert sandbox.sql("SELECT locked, locked_by FROM nova.instances WHERE deleted = 0") == [(0, None)]
+    assert sandbox.sql("SELECT `key` FROM nova.instance_system_metadata") == []
+
+
+def test_a_restore_knows_a_migrated_volume_by_the_name_of_its_image(sandbox: Sandbox) -> None:
+    sandbox.insert("cinder.volumes", id="plain")
+    sandbox.insert("cinder.volumes", id="migrated", _name_id="image")
+    assert sorted(sandbox.run(*CLIENT, stdin=instances.VOLUMES).split()) == ["image", "plain"]
+
+
+def test_a_peer_adopts_the_volumes_of_a_removed_controller(sandbox: Sandbox) -> None:
+    for host in ("ctl1", "ctl2", "ctl3"):
+        sandbox.insert("cinder.services", uuid=host, host=f"{host}@ceph", binary="cinder-volume",
+                       cluster_name="cloud@ceph", deleted=0)
+        sandbox.insert("cinder.volumes", id=f"of-{host}", service_uuid=host)
+    sandbox.sql(departure._ADOPT_VOLUMES.format(host="ctl3", staying="('ctl2')"))
+    assert dict(sandbox.sql("SELECT id, service_uuid FROM cinder.volumes")) == {
+        "of-ctl1": "ctl1", "of-ctl2": "ctl2", "of-ctl3": "ctl2"}
+
+
+def test_a_drill_finds_the_agents_with_a_recent_heartbeat(sandbox: Sandbox) -> None:
+    [(now,)] = sandbox.sql("SELECT UTC_TIMESTAMP()")
+    for host, beat in (("alive", now), ("dead", "2020-01-01")):
+        sandbox.insert("neutron.agents", id=host, host=host, binary="dhcp", heartbeat_timestamp=beat)
+        sandbox.insert("cinder.services", host=host, binary="cinder-volume", updated_at=beat, deleted=0)
+    found = [name for statement in liveness._REPORTS.values() for name, _ in sandbox.sql(statement)]
+    assert sorted(found) == ["cinder-volume on alive", "dhcp on alive"]
