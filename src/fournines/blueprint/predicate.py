@@ -6,12 +6,11 @@ A result is True, False or None (unknown: no answer, or an unreachable node), an
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from enum import StrEnum
 from typing import Protocol
 
-from fournines._aliases import PROTOCOL_METHODS
 from fournines.blueprint.node_names import grouped, name_list
 from fournines.blueprint.snapshot import Absent, Gone, Skipped, Snapshot
 
@@ -35,10 +34,7 @@ class Predicate(Protocol):
 
 
 def evaluate(predicate: Predicate, snapshot: Snapshot, node: str) -> Evaluation:
-    """Call this, not the method: a caller's own predicate may have the method under its released name."""
-    method: Callable[[Snapshot, str], Evaluation] = (
-        getattr(predicate, "evaluate", None) or getattr(predicate, PROTOCOL_METHODS["evaluate"]))
-    return method(snapshot, node)
+    return predicate.evaluate(snapshot, node)
 
 
 class Test(StrEnum):
@@ -156,7 +152,7 @@ class All:
     parts: tuple[Predicate, ...]
 
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        return _all([evaluate(part, snapshot, node) for part in self.parts])
+        return _all([part.evaluate(snapshot, node) for part in self.parts])
 
     def __str__(self) -> str:
         return " and ".join(map(str, self.parts))
@@ -169,7 +165,7 @@ class Either:
     parts: tuple[Predicate, ...]
 
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        return _any([evaluate(part, snapshot, node) for part in self.parts])
+        return _any([part.evaluate(snapshot, node) for part in self.parts])
 
     def __str__(self) -> str:
         return " or ".join(map(str, self.parts))
@@ -182,7 +178,7 @@ class Surely:
     part: Predicate
 
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        inner = evaluate(self.part, snapshot, node)
+        inner = self.part.evaluate(snapshot, node)
         return Evaluation(inner.truth is True, inner.because, inner.consulted)
 
     def __str__(self) -> str:
@@ -196,7 +192,7 @@ class Not:
     part: Predicate
 
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        inner = evaluate(self.part, snapshot, node)
+        inner = self.part.evaluate(snapshot, node)
         return Evaluation(None if inner.truth is None else not inner.truth, inner.because, inner.consulted)
 
     def __str__(self) -> str:
@@ -232,7 +228,7 @@ class OnEvery:
     part: Predicate
 
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        return _all([evaluate(self.part, snapshot, each) for each in self.nodes
+        return _all([self.part.evaluate(snapshot, each) for each in self.nodes
                      if not isinstance(snapshot.gone.get(each), Skipped)])
 
     def __str__(self) -> str:
@@ -247,7 +243,25 @@ class OnAny:
     part: Predicate
 
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        return _any([evaluate(self.part, snapshot, each) for each in self.nodes])
+        return _any([self.part.evaluate(snapshot, each) for each in self.nodes])
+
+    def __str__(self) -> str:
+        return f"on any of {name_list(self.nodes)}: {self.part}"
+
+
+@dataclass(frozen=True, slots=True)
+class OnAnyIncluded:
+    """Like ``OnAny``, but leaves out skipped nodes as ``OnEvery`` does. It holds if none is left, so that a
+    run which skips every compute does not wait for them."""
+
+    nodes: tuple[str, ...]
+    part: Predicate
+
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
+        included = [each for each in self.nodes if not isinstance(snapshot.gone.get(each), Skipped)]
+        if not included:
+            return Evaluation(True, "no such node is included")
+        return _any([self.part.evaluate(snapshot, each) for each in included])
 
     def __str__(self) -> str:
         return f"on any of {name_list(self.nodes)}: {self.part}"
@@ -261,7 +275,7 @@ class OnOthers:
     part: Predicate
 
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        return _all([evaluate(self.part, snapshot, each) for each in self.nodes if each != node])
+        return _all([self.part.evaluate(snapshot, each) for each in self.nodes if each != node])
 
     def __str__(self) -> str:
         return f"on all others of {name_list(self.nodes)}: {self.part}"
@@ -276,7 +290,7 @@ class OnExactly:
     part: Predicate
 
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        evaluated = [evaluate(self.part, snapshot, each) for each in self.nodes]
+        evaluated = [self.part.evaluate(snapshot, each) for each in self.nodes]
         certain, possible = _tally(evaluated)
         truth = None if certain != possible and certain <= self.count <= possible else certain == self.count
         more = "" if certain == possible else " (or more)"
@@ -297,7 +311,7 @@ class OnAtLeast:
     part: Predicate
 
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        evaluated = [evaluate(self.part, snapshot, each) for each in self.nodes]
+        evaluated = [self.part.evaluate(snapshot, each) for each in self.nodes]
         certain, possible = _tally(evaluated)
         truth = True if certain >= self.count else None if possible >= self.count else False
         because = [f"{certain} of {len(self.nodes)} qualify, and {self.count} must",
@@ -338,12 +352,12 @@ class Agree:
 
 def holders(predicate: Predicate, snapshot: Snapshot, nodes: Iterable[str]) -> tuple[str, ...]:
     """The nodes on which the predicate holds."""
-    return tuple(node for node in nodes if evaluate(predicate, snapshot, node).truth is True)
+    return tuple(node for node in nodes if predicate.evaluate(snapshot, node).truth is True)
 
 
 def first_known(predicate: Predicate, snapshot: Snapshot, nodes: tuple[str, ...]) -> Evaluation:
     """The evaluation of the first node on which it is known, else that of the first node."""
-    evaluated = [evaluate(predicate, snapshot, each) for each in nodes]
+    evaluated = [predicate.evaluate(snapshot, each) for each in nodes]
     return next((each for each in evaluated if each.truth is not None), evaluated[0])
 
 

@@ -99,6 +99,8 @@ def _config(site: Site, node: Node) -> ini.Document:
             "allow_resize_to_same_host": True,
             **messaging["DEFAULT"],
         },
+        # Nova would otherwise answer 200 without the servers of a cell whose database fails.
+        "api": {"list_records_by_skipping_down_cells": False},
         "cache": settings.cache(site),
         "conductor": {"workers": workers},
         **SERVICE.database_sections(site),
@@ -188,6 +190,6 @@ SERVICE = ApiService(
                  programs=("nova-conductor", "nova-scheduler"), headers=_MICROVERSION),
         # Unlike the list of services, it has only computes that are mapped to a cell.
         Registry(service_registry.HYPERVISORS, "/v2.1/os-hypervisors", "hypervisors",
-                 ("", "hypervisor_hostname", "state"), headers=_MICROVERSION)),
+                 ("", "hypervisor_hostname", "state", "status"), headers=_MICROVERSION)),
     pins_rpc=(UNIT, CONDUCTOR_UNIT, SCHEDULER_UNIT),
     resources=(work.SERVER,), jobs=("server",), work=nova_work.WORK)

@@ -106,7 +106,12 @@ class Frontend:
     client_path: str = ""
     """The name under which drills GET ``check_path`` through the VIP. Empty if they do not."""
     page: str = ""
-    """A page that users need and only ``verify`` requests, because the server forks for each request."""
+    """A page that users need. Health checks do not request it, because the server forks for each request."""
+
+    @property
+    def request_path(self) -> str:
+        """What ``status`` GETs through the VIP. Empty if there is nothing to request."""
+        return self.page or self.check_path
 
 
 @dataclass(frozen=True, slots=True)
@@ -118,9 +123,12 @@ class Registry:
     key: str
     """The key of the list in the response."""
     fields: tuple[str, ...]
-    """The fields with an item's program (empty if it has none), host and state."""
+    """The fields with an item's program (empty if it has none), host and state. A fourth may say whether
+    it is ``disabled``."""
     programs: tuple[str, ...] = ()
-    """The programs that must be up on every controller."""
+    """The programs that must be up on every controller. Each is named as its unit, with any ``@backend``."""
+    can_be_disabled: tuple[str, ...] = ()
+    """Those of them that get no new work while they are disabled, without the back end."""
     headers: Mapping[str, str] = field(default_factory=dict, hash=False)
 
 
@@ -166,15 +174,15 @@ class ApiService:
     port: int = 0
     """0 for a service without an API."""
     endpoint: Endpoint | None = None
-    migrate: Run | None = None
-    """With ``migrations``: the only entry of ``databases``, as released callers give and read it."""
-    migrations: str = ""
     expand: tuple[Run, ...] = ()
     """The part of its migration that older servers tolerate. Empty if they tolerate all of it."""
     migrate_data: Run | None = None
     """Its online data migrations, which run after every server has been upgraded."""
     companions: tuple[str, ...] = ()
     """Its other systemd units."""
+    background: tuple[str, ...] = ()
+    """Those of them without which clients are still served. The loss of any other on all controllers is an
+    outage."""
     directories: tuple[NodeDirectory, ...] = ()
     keys: Callable[[Site], tuple[NodeFile, ...]] = lambda site: ()
     """Files that the service re-reads without a restart."""
@@ -260,17 +268,10 @@ class ApiService:
     agent_user: AgentUser | None = None
 
     def __post_init__(self) -> None:
-        if self.migrate and not self.databases:
-            object.__setattr__(self, "databases", (Database(self.user, (self.migrate,), self.migrations),))
-        elif not self.migrate and len(self.databases) == 1:
-            object.__setattr__(self, "migrate", self.databases[0].migrate[0])
-            object.__setattr__(self, "migrations", self.databases[0].revisions)
         listing = [each.release for each in PLATFORMS if self.key in each.release.services]
         if listing and not self.releases:
             object.__setattr__(self, "releases", tuple(dict.fromkeys(each.name for each in listing)))
             object.__setattr__(self, "packages", self.packages or listing[-1].services[self.key])
-        elif self.packages and not self.releases:   # one that no release lists is for the oldest
-            object.__setattr__(self, "releases", (PLATFORMS[-1].release.name,))
 
     def on_layer(self, layer: str) -> ApiService:
         """The start of its variant for clusters with that layer."""
@@ -300,6 +301,12 @@ class ApiService:
     def daemons(self) -> tuple[str, ...]:
         """Its units that serve no API, and so have no health page."""
         return self.companions if self.port else self.units
+
+    @property
+    def needed_daemons(self) -> tuple[str, ...]:
+        """The ``daemons`` without which it has an outage. A frontend is a service of its own for clients."""
+        spared = {*self.background, *(each.unit for each in self.frontends if each.request_path)}
+        return tuple(unit for unit in self.daemons if unit not in spared)
 
     @property
     def sql_account(self) -> SqlAccount:
