@@ -145,7 +145,7 @@ async def _output(context: Context, node: str, purpose: str, argv: Sequence[str]
 
 
 def _volume_pools(cluster: Cluster) -> list[str]:
-    """Those of Cinder's back ends. Several may share one."""
+    """Those of Cinder's back ends."""
     pools = {backend.pool for backend in cinder_backends.of_cluster(cluster).values() if backend.pool}
     return sorted(backends.ceph_pool(cluster, pool) for pool in pools)
 
