@@ -8,11 +8,10 @@ from __future__ import annotations
 
 import hashlib
 import json
-import os
-import shutil
 import sys
 from dataclasses import replace
 from pathlib import Path
+from platform import freedesktop_os_release
 
 from fournines.distros import PLATFORMS, Platform
 from fournines.engine.environment import wheels
@@ -20,6 +19,7 @@ from fournines.lab.events import Event
 from fournines.lab.image import builder
 from fournines.lab.image.apt_sources import archives
 from fournines.lab.image.recipe import Recipe, recipe_for
+from fournines.lab.requirements import findings
 from fournines.layers.api.services import SERVICES, masakari, neutron
 from upstream.sandbox import PASSWORD, started
 
@@ -33,10 +33,10 @@ _MIGRATIONS = tuple(run for service in _SERVICES for each in service.databases f
 
 
 def obstacle() -> str:
-    """Why this machine cannot build or run a sandbox, or an empty string."""
-    if os.geteuid() != 0:
-        return "needs root"
-    return "" if shutil.which("mmdebstrap") else "needs mmdebstrap, from the Debian package of that name"
+    """Why this machine cannot build or run a sandbox, or an empty string. It needs what a lab needs."""
+    if sys.platform != "linux" or freedesktop_os_release().get("ID") != "debian":
+        return "this is not Debian"
+    return "; ".join(finding.summary for finding in findings())
 
 
 def layers_of(platform: Platform) -> tuple[Path, Path]:
