@@ -9,6 +9,7 @@ from fournines.blueprint.predicate import Fact, OnEvery
 from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Gate, Service
 from fournines.blueprint.unit_active import active
+from fournines.findings import Severity
 from fournines.layers.layer import Site
 from fournines.layers.ovn.health import raft_nodes
 from fournines.layers.shipped_library import UNIT_STATUS, library, script
@@ -50,9 +51,9 @@ def probes(site: Site) -> tuple[Probe, ...]:
 
 
 def invariants(site: Site) -> tuple[Invariant, ...]:
-    """Without it, instances that start soon after a controller's loss may end in ERROR."""
+    """Only a warning, because one daemon serves the whole cloud."""
     if not _is_needed(site):
         return ()
     return (Invariant("missed port events are repeated beside every northbound database",
                       OnEvery(raft_nodes(site.cluster), Fact(RUNS)),
-                      f"see journalctl -u {UNIT} on that node; then: fournines apply"),)
+                      f"see journalctl -u {UNIT} on that node; then: fournines apply", Severity.WARNING),)
