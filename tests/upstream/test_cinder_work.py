@@ -9,6 +9,8 @@ from textwrap import dedent
 
 from fournines.layers.api.node import daemon_jobs
 
+COVERS = ("layers/api/node/cinder_work.py", "layers/api/node/cinder_manager.py",
+          "layers/api/node/daemon_jobs.py")
 _PREAMBLE = """
 import eventlet
 eventlet.monkey_patch()

@@ -18,6 +18,8 @@ from fournines.layers.node import heat_stacks
 from layers.api.optional import cloud, content
 from upstream.sandbox import SOCKET
 
+COVERS = ("layers/api/services/work/", "layers/api/tenant_work/", "layers/api/node/work_watchdog.py",
+          "layers/node/heat_stacks.py")
 OLD = datetime.now(UTC).replace(tzinfo=None, microsecond=0) - timedelta(hours=7)
 
 
