@@ -12,7 +12,7 @@ from lab.controlplane import ControlPlane
 from lab.rest import CINDER, NOVA, Response, User, new_member
 
 NOVA_VERSION = {"OpenStack-API-Version": "compute 2.79"}
-HOLD, WRAPPER = "/run/hold-rbd", "/usr/local/bin/rbd"
+HOLD, WRAPPER = "/run/hold-rbd", "/usr/sbin/rbd"   # before /usr/bin on the daemons' path
 _WRAPPER_TEXT = f"""#!/bin/sh
 case $1 in *-diff) while [ -e {HOLD} ]; do sleep 1; done;; esac
 exec /usr/bin/rbd "$@"

@@ -26,7 +26,8 @@ def one_backup_at_a_time(plane: ControlPlane) -> Iterator[None]:
                    f"{command} && systemctl daemon-reload && systemctl restart cinder-backup")
         # A daemon first reports its back end as down. For a live host, this unit only has all report again.
         time.sleep(20)
-        on(plane.lab, "ctl1", "systemctl", "start", watchdog.DIVERT_UNIT.format("ctl1"))
+        live = next(node for node in CONTROLLERS if plane.lab.machine(node).power.runs)
+        on(plane.lab, live, "systemctl", "start", watchdog.DIVERT_UNIT.format(live))
         time.sleep(5)
 
     restart_after(f"mkdir -p {DROP_IN} && printf '[Service]\\nEnvironment=%s\\n' "
