@@ -14,6 +14,7 @@ import audit_rule
 import audit_rules
 import cluster_file
 import commands
+import input_limits
 import invariants
 import layout
 import monitoring
@@ -26,6 +27,7 @@ from example import ROOT, Example, read_example
 PAGES: Mapping[str, Callable[[Example], str]] = {
     "commands.md": lambda example: commands.page(),
     "cluster-file.md": lambda example: cluster_file.page(),
+    "input-limits.md": lambda example: input_limits.page(),
     "timers.md": lambda example: timers.page(example.cluster),
     "services.md": lambda example: services.page(),
     "invariants.md": invariants.page,

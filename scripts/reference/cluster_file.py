@@ -11,11 +11,10 @@ import markdown
 from markdown import block, code, table
 from ruamel.yaml import YAML
 
-from fournines.cluster import document, notation, rules, wheels
+from fournines.cluster import notation, wheels
 from fournines.cluster.changes import keys
 from fournines.cluster.changes.compare import sections
 from fournines.cluster.changes.impact import Impact, Kind
-from fournines.cluster.rules import addresses
 from fournines.cluster.schema import file_model, schema
 from fournines.layers import SPECS
 
@@ -74,17 +73,7 @@ def _spellings() -> Iterator[str]:
 
 def _limits() -> Iterator[str]:
     yield "## Limits"
-    yield table(("what", "limit"), [
-        ("file size", f"{document.MOST_BYTES >> 20} MiB"),
-        ("nesting, and merges of merges", f"{document.MOST_DEPTH} levels"),
-        ("values, with aliases expanded", f"{document.MOST_VALUES:,}"),
-        ("controllers", str(rules.MOST_CONTROLLERS)),
-        ("VIPs with layer `loadbalancer`", str(addresses.MOST_VIPS)),
-        ("routed subnets of a network", str(addresses.MOST_ROUTED)),
-        ("names of nodes, networks and failure domains", "63 characters"),
-        ("name of the cluster", f"63 characters, or {rules.GALERA_NAME} with Galera"),
-        ("prefix length of a network", f"/{notation.SMALLEST_PREFIX} to /{notation.LARGEST_PREFIX}"),
-        ("text in a layer's settings", "one line, without tabs; a few settings on Zed are not checked")])
+    yield "See [input limits](input-limits.md)."
 
 
 def _below(root: Schema, section: Schema, path: Path) -> Iterator[str]:

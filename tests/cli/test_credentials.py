@@ -96,7 +96,9 @@ def test_the_file_is_private_and_can_be_written_again(file, password, tmp_path, 
 def test_other_clouds_and_the_clusters_own_files_are_not_overwritten(file, password, tmp_path):
     others = tmp_path / "clouds.yaml"
     others.write_text("clouds: {prod: {region_name: x}}\n")
-    for path in (others, file, open_cluster(file).secrets_file):
+    broken = tmp_path / "broken.yaml"
+    broken.write_text("clouds: {prod: " + "[" * 5000)
+    for path in (others, broken, file, open_cluster(file).secrets_file):
         before = path.read_bytes()
         assert run(file, "--out", path) == 1
         assert path.read_bytes() == before

@@ -12,11 +12,12 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from fournines.cluster.document import MOST_BYTES, Data, read_document
+from fournines.cluster.document import Data, read_document
 from fournines.cluster.file import load
 from fournines.cluster.topology import Cluster, Reach, Recovery, Vip
 from fournines.errors import ClusterFileError
 from fournines.findings import Place
+from fournines.limits import YAML_BYTES
 
 EVERYTHING = """\
 cluster: everything
@@ -152,7 +153,7 @@ def test_an_endless_file_is_one_finding(specs: Mapping[str, type]) -> None:
 
 
 def test_size_is_bounded_before_anything_is_parsed() -> None:
-    assert "too large" in read_document(b"a: 1\n" * MOST_BYTES).problems[0].what
+    assert "too large" in read_document(b"a: 1\n" * YAML_BYTES).problems[0].what
 
 
 @pytest.mark.parametrize(("written", "read"), [("7", 7), ("-7", -7), ("0", 0), ("0.40", 0.4), ("07", "07"),

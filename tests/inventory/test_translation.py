@@ -130,14 +130,18 @@ def test_disks_are_never_guessed():
     ({"hosts": "[control]\nctl[3:1]\n"}, "not a host or a range"),
     ({"hosts": "[control]\nctl[1:99999999]\n"}, "more than 5000 hosts"),
     ({"hosts": "#!/bin/sh\n"}, "does not run"),
-    ({"hosts": CONTROL, "globals.yml": "a: b\nc: [\n"}, "globals.yml:3: invalid YAML"),
+    ({"hosts": CONTROL, "globals.yml": "a: b\nc: [\n"}, "globals.yml:3:1: a bracket is not closed"),
+    ({"hosts": CONTROL, "globals.yml": "a: b\nc:\u00a0d\ne: f\n"}, "globals.yml:2:3: YAML does not take"),
+    ({"hosts": CONTROL, "globals.yml": "m0: &m0 {a: 1}\n" + "".join(
+        f"m{n + 1}: &m{n + 1} {{<<: [{f'*m{n}, ' * 9}]}}\n" for n in range(9))}, "too many values"),
     ({"hosts": CONTROL, "globals.yml": "- a\n"}, "not a mapping"),
     ({"hosts": CONTROL, "globals.yml": "$ANSIBLE_VAULT;1.1;AES256\n"}, "is encrypted"),
     ({"hosts": CONTROL, "globals.yml": "kolla_internal_vip_address: fd00::1\n"}, "not set to an IPv4"),
     ({"hosts.yml": "plugin: netbox\n"}, "is for an inventory plugin"),
     ({"hosts.yml": "control:\n  hosts: [a, b]\n"}, "hosts.yml:2: hosts and children must be mappings"),
     ({"hosts.yml": "cidr_networks: {}\n"}, "no host in shared-infra_hosts"),
-    ({"hosts.yml": "a: &a {children: {a: *a}}\n"}, "nested in itself"),
+    ({"hosts.yml": "a: &a {children: {a: *a}}\n"}, "its aliases nest more than 20 levels"),
+    ({"hosts.yml": "a: {children: {a: {}}}\n"}, "nested in itself"),
 ])
 def test_bad_input_is_refused_with_its_place(files, message):
     write(files)

@@ -3,14 +3,17 @@
 from __future__ import annotations
 
 import io
+import re
 import shlex
 from dataclasses import dataclass, field
 from enum import StrEnum
 from pathlib import Path
 
 from fournines.api.context import Opened
+from fournines.cluster.document import read_document
 from fournines.durable import make_private_directory, write_durably
 from fournines.errors import FourninesError, Refused
+from fournines.limits import YAML_BYTES, read_limited
 
 
 class Format(StrEnum):
@@ -191,15 +194,15 @@ def _has_store(opened: Opened) -> bool:
 
 
 def _clouds_in(path: Path) -> set[str]:
-    """The names of the clouds in an existing clouds.yaml. Any other file has none."""
-    from ruamel.yaml import YAML
-    from ruamel.yaml.error import YAMLError
+    """The names of the clouds in an existing clouds.yaml. Any other file has none.
 
+    Raises ``Refused`` for a clouds.yaml with a mistake, which may hide other clouds."""
     if path.parent == Path("/dev") or not path.is_file():
         return set()
-    try:
-        content = YAML(typ="safe").load(path.read_bytes())
-    except (YAMLError, ValueError):
-        return set()
-    clouds = content.get("clouds") if isinstance(content, dict) else None
-    return set(map(str, clouds)) if isinstance(clouds, dict) else set()
+    content = read_limited(path, YAML_BYTES)
+    document = read_document(content, foreign=True)
+    if document.problems and re.search(rb"(?m)^clouds:", content):
+        found = document.finding(document.problems[0], path)
+        raise Refused(f"{found.where}: {found.summary}", hint="correct the file, or choose another path")
+    clouds = document.data.get("clouds") if isinstance(document.data, dict) else None
+    return set(clouds) if isinstance(clouds, dict) else set()

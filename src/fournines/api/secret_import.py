@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from fournines.api.context import Opened
-from fournines.cluster.document import MOST_BYTES, Data, Document, read_document
+from fournines.cluster.document import Data, Document, read_document
 from fournines.cluster.fernet import FernetKeys
 from fournines.cluster.needs import LAB_SWITCHES, SecretKind, SecretNeed
 from fournines.cluster.notation import Wrong, one_line
@@ -18,6 +18,7 @@ from fournines.engine.journal import last_run
 from fournines.engine.lock import only_one
 from fournines.errors import Refused, SecretsError
 from fournines.layers import LAYERS
+from fournines.limits import YAML_BYTES, read_limited, read_text
 
 NEW, SAME, REPLACED = "new", "unchanged", "replaced"
 
@@ -97,8 +98,7 @@ def import_secrets(opened: Opened, source: Path, *, replace: bool = False, dry_r
 def keystone_password(source: Path) -> str:
     """The password that is the only line of a file. Raises ``SecretsError``."""
     try:
-        with source.open(encoding="utf-8") as file:
-            line = file.read(MOST_BYTES).removesuffix("\n")
+        line = read_text(source).removesuffix("\n")
     except (OSError, ValueError) as error:
         reason = getattr(error, "strerror", None) or "it is not a text file"
         raise SecretsError(f"cannot read {source}: {reason}", hint="correct the path") from None
@@ -111,17 +111,18 @@ def keystone_password(source: Path) -> str:
 
 def _read(source: Path) -> tuple[Document, dict[str, Data]]:
     try:
-        with source.open("rb") as file:
-            content = file.read(MOST_BYTES + 1)
+        content = read_limited(source, YAML_BYTES)
     except OSError as error:
         raise SecretsError(f"cannot read {source}: {error.strerror}", hint="correct the path") from None
     if b"$ANSIBLE_VAULT;" in content:
         raise SecretsError(f"{source} is encrypted with Ansible Vault",
                            hint="pipe the output of ansible-vault view into --from /dev/stdin")
     document = read_document(content)
-    if document.problems or not isinstance(document.data, dict):   # a problem's text may quote a secret
-        line = document.position(document.problems[0])[0] if document.problems else 1
-        raise SecretsError(f"{source}:{line}: this is not a YAML file of names and values",
+    for problem in (*document.pasted, *document.problems):   # a pasted space would become part of a secret
+        found = document.finding(problem, source)
+        raise SecretsError(f"{found.where}: {found.summary}", hint=found.remedy)
+    if not isinstance(document.data, dict):
+        raise SecretsError(f"{source}:1: this is not a YAML file of names and values",
                            hint="write each NAME: VALUE once, with the value in quotes")
     return document, document.data
 
@@ -165,7 +166,7 @@ def _fernet_keys(written: Data, directory: Path) -> str:
             files = {int(path.name): path for path in (directory / written).iterdir() if path.name.isdigit()}
             if 0 not in files:
                 raise Wrong("names a directory without the staged key 0", remedy)
-            written = [files[number].read_text(encoding="ascii").strip() for number in sorted(files)]
+            written = [read_text(files[number]).strip() for number in sorted(files)]
         return FernetKeys(tuple(map(str, written)) if isinstance(written, list) else ()).as_json()
     except OSError as error:
         raise Wrong(f"names a directory that cannot be read: {error.strerror}", remedy) from None

@@ -7,15 +7,18 @@ from __future__ import annotations
 
 import re
 
-from fournines.artifacts import sysconfig
-from fournines.artifacts.document import Entry, numbered
+from fournines.artifacts import sysconfig, yaml_file
+from fournines.artifacts.document import Complain, Entry, refuse
 
-_SCALAR = re.compile(r"""([a-z][a-z0-9-]*):[ \t]+(?:"([^"]*)"|'([^']*)'|([^\s#>|]\S*))""")
+FORMAT = "etcd configuration"
+_YAML_KEY = re.compile(r"(?m)^[a-z][a-z0-9-]*:(?!\S)")
 
 
-def parse(text: str) -> tuple[Entry, ...]:
-    """The variables, and the top-level YAML values that fit on one line."""
-    variables = (Entry(each.key.removeprefix("ETCD_").lower().replace("_", "-"), each.value, each.line)
-                 for each in sysconfig.parse(text) if each.key.startswith("ETCD_"))
-    return (*variables, *(Entry(match[1], match[2] or match[3] or match[4] or "", number)
-                          for number, line in numbered(text) if (match := _SCALAR.match(line))))
+def parse(text: str, complain: Complain = refuse) -> tuple[Entry, ...]:
+    """The variables or, if there are none, the top-level values of the YAML file."""
+    variables = tuple(Entry(each.key.removeprefix("ETCD_").lower().replace("_", "-"), each.value, each.line)
+                      for each in sysconfig.parse(text) if each.key.startswith("ETCD_"))
+    if variables or not _YAML_KEY.search(text):
+        return variables
+    return tuple(each for each in yaml_file.parse(text, FORMAT, complain)
+                 if each.value and "." not in each.key)

@@ -9,9 +9,7 @@ import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from ruamel.yaml import YAML, events
-from ruamel.yaml.error import YAMLError
-
+from fournines.artifacts import yaml_file
 from fournines.artifacts.document import Complain, Entry, refuse
 from fournines.errors import Unparsable
 
@@ -55,21 +53,17 @@ class _Open:
 
 def parse(text: str, complain: Complain = refuse) -> Document:
     """Parse proxysql.cnf. With a ``complain`` that returns, keep the settings before the first error."""
-    return _document(_libconfig(text), complain)
-
-
-def parse_yaml(text: str, complain: Complain = refuse) -> Document:
-    """Parse proxysql.yaml. Aliases are not expanded."""
-    return _document(_yaml(text), complain)
-
-
-def _document(entries: Iterator[Entry], complain: Complain) -> Document:
     found: list[Entry] = []
     try:
-        found.extend(entries)
+        found.extend(_libconfig(text))
     except Unparsable as problem:
         complain(problem)
     return Document(tuple(found))
+
+
+def parse_yaml(text: str, complain: Complain = refuse) -> Document:
+    """Parse proxysql.yaml."""
+    return Document(yaml_file.parse(text, FORMAT, complain))
 
 
 def _tokens(text: str) -> Iterator[tuple[str, str, int]]:
@@ -101,29 +95,3 @@ def _libconfig(text: str) -> Iterator[Entry]:
             raise Unparsable(FORMAT, line, f"unexpected {piece}")
     if len(stack) > 1 or stack[0].name is not None:
         raise Unparsable(FORMAT, line, "the file ends inside a setting")
-
-
-def _yaml(text: str) -> Iterator[Entry]:
-    stack: list[_Open] = []
-    try:
-        for event in YAML(typ="safe", pure=True).parse(text):
-            line = event.start_mark.line + 1
-            if isinstance(event, events.CollectionStartEvent):
-                if len(stack) >= _DEEPEST:
-                    raise Unparsable(FORMAT, line, f"nested deeper than {_DEEPEST}")
-                stack.append(_Open(f"{stack[-1].next_key()}." if stack else "",
-                                   isinstance(event, events.SequenceStartEvent)))
-            elif isinstance(event, events.CollectionEndEvent):
-                stack.pop()
-            elif isinstance(event, events.ScalarEvent | events.AliasEvent) and stack:
-                value = str(getattr(event, "value", ""))
-                if stack[-1].is_list or stack[-1].name is not None:
-                    yield Entry(stack[-1].next_key(), value, line)
-                else:
-                    stack[-1].name = value
-    except Unparsable:
-        raise
-    except (YAMLError, ValueError, OverflowError, AssertionError) as problem:   # bad escapes and directives
-        mark = getattr(problem, "problem_mark", None)
-        raise Unparsable(FORMAT, min(mark.line, text.count("\n")) + 1 if mark else 1,
-                         "this is not valid YAML") from None

@@ -164,7 +164,7 @@ _FORMATS: Mapping[str, tuple[str, Reader]] = {
     "ceph": (r"(?:.*/)?(?<!/alternatives/)ceph\.conf|.*/ceph/[^/]+\.conf",
              lambda text, complain: Entries(ceph_conf.parse(text, complain))),
     "etcd": (r".*/(?:default|sysconfig)/etcd|.*/etcd(?:\.conf|\.env|(?:\.conf(?:ig)?)?\.ya?ml)"
-             r"|.*/etcd/conf(?:ig)?\.ya?ml", lambda text, _: Entries(etcd.parse(text))),
+             r"|.*/etcd/conf(?:ig)?\.ya?ml", lambda text, complain: Entries(etcd.parse(text, complain))),
     "ovn": (r".*/(?:default|sysconfig)/ovn(?:-[a-z-]+)?|.*/systemd/system/ovn-[^/]+\.service\.d/[^/]+\.conf"
             r"|.*/kolla/ovn-[^/]+/config\.json|.*/ovn-chassis\.json|.*/openvswitch/system-id\.conf"
             r"|.*/ovs-vsctl_[^/]*list_Open_vSwitch", lambda text, _: Entries(ovn.parse(text))),

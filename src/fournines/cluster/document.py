@@ -1,6 +1,7 @@
 """Parse YAML into plain data, and record the line and column of every key and value.
 
-Only syntax errors are reported here. The dialect is YAML 1.2 with the merge keys of YAML 1.1.
+Every YAML input is read here, so that all have the same limits and messages. Only syntax errors are reported,
+and no message quotes a value, which may be a secret. The dialect is YAML 1.2 with the merge keys of YAML 1.1.
 """
 
 from __future__ import annotations
@@ -10,23 +11,23 @@ import unicodedata
 import warnings
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
+from pathlib import Path as FilePath
 from typing import TypeAlias
 
 from ruamel.yaml import YAML
 from ruamel.yaml.composer import Composer
 from ruamel.yaml.error import MarkedYAMLError, StringMark
 from ruamel.yaml.nodes import MappingNode, Node, ScalarNode, SequenceNode
-from ruamel.yaml.reader import ReaderError
+from ruamel.yaml.reader import Reader, ReaderError
 
 from fournines.cluster.notation import shown
+from fournines.findings import Finding, Place, Severity
+from fournines.limits import YAML_BYTES, YAML_CHARACTERS, YAML_DEPTH, YAML_VALUES, read_limited, too_large
 
 Data: TypeAlias = "dict[str, Data] | list[Data] | str | int | float | bool | None"
 Path: TypeAlias = tuple[str | int, ...]
 Position: TypeAlias = tuple[int, int]
 
-MOST_BYTES = 1024 * 1024   # several thousand nodes
-MOST_VALUES = 100_000
-MOST_DEPTH = 20
 _TAG = "tag:yaml.org,2002:"
 _UNPRINTABLE = re.compile("[\x00-\x08\x0b-\x1f\x7f\ud800-\udfff]")
 # Valid YAML before a comment or a line's end, but ruamel's scanner refuses it. Quoted text stays as it is.
@@ -36,11 +37,12 @@ _QUOTED_OR_COMMENT = re.compile(r"\"[^\"]*\"|'[^']*'|(?<!\S)#.*")
 _ODD = "\u00a0\u2000-\u200d\u202f\u205f\u2060\u3000\ufeff"
 _ODD_SPACE = re.compile(rf"(?:^|[-:,\[{{]) *([{_ODD}])|([{_ODD}]) *(?:[:,\]}}#]|$)")   # next to YAML's syntax
 _TEXT_TAGS = frozenset({f"{_TAG}str", f"{_TAG}timestamp", f"{_TAG}value", f"{_TAG}binary"})
+_TOO_MANY = f"the file has too many values, with its aliases expanded (the limit is {YAML_VALUES:,})"
 
 
 @dataclass(frozen=True, slots=True)
 class Problem:
-    """A mistake in a cluster file."""
+    """A mistake in a YAML file."""
 
     path: Path
     """Keys and list indices from the top of the file."""
@@ -66,6 +68,10 @@ class Document:
     keys: Mapping[Path, Position] = field(default_factory=dict)
     pasted: tuple[Problem, ...] = ()
     """Traces of copying from a web page. They are valid YAML, but the likely cause if the data is wrong."""
+    written: Mapping[Path, str] = field(default_factory=dict)
+    """Each scalar as it is written, in the order of the file."""
+    tagged: frozenset[Path] = frozenset()
+    """The values that have another program's tag, such as ``!vault``. Their data is None."""
 
     def position(self, problem: Problem) -> Position:
         """The problem's position. For a missing setting, that of the nearest enclosing value."""
@@ -78,11 +84,24 @@ class Document:
                 return self.values[problem.path[:length]]
         return (1, 1)
 
+    def finding(self, problem: Problem, file: object) -> Finding:
+        """The problem at its place in the file."""
+        return Finding(Severity.ERROR, problem.what, problem.instead,
+                       where=Place(str(file), *self.position(problem)))
 
-def read_document(content: bytes) -> Document:
-    """Parse ``content``. Never raises: if there is no data, ``problems`` says why."""
-    if len(content) > MOST_BYTES:
-        return _unreadable("the file is too large for a cluster file", "keep it under 1 MiB")
+
+def read_file(path: FilePath, *, foreign: bool = False) -> Document:
+    """Parse a file. Raises ``OSError`` if it cannot be read, or is too large."""
+    return read_document(read_limited(path, YAML_BYTES), foreign=foreign)
+
+
+def read_document(content: bytes, *, foreign: bool = False) -> Document:
+    """Parse ``content``. Never raises: if there is no data, ``problems`` says why.
+
+    A ``foreign`` file is another program's. It may be empty, repeat a key (the last one wins), and have tags
+    and escaped control characters."""
+    if len(content) > YAML_BYTES:
+        return _unreadable(too_large(YAML_BYTES), "check that it is the right file")
     text = _text(content)
     if isinstance(text, Problem):
         return Document(None, (text,))
@@ -91,8 +110,9 @@ def read_document(content: bytes) -> Document:
     if isinstance(root, Problem):
         return Document(None, pasted or (root,))
     if root is None:
-        return _unreadable("the file is empty", "write a cluster file, or begin with a copy of an example")
-    return replace(_Reading().document(root), pasted=pasted)
+        return Document(None) if foreign else _unreadable(
+            "the file is empty", "write its settings, or begin with a copy of an example")
+    return replace(_Reading(foreign).document(root), pasted=pasted)
 
 
 def setting_name(path: Path) -> str:
@@ -117,48 +137,57 @@ def _unreadable(what: str, instead: str) -> Document:
     return Document(None, (Problem((), what, instead),))
 
 
+class _Decoder(Reader):
+    """The library's own decoding of UTF-8 and UTF-16."""
+
+    def check_printable(self, data: object) -> None:
+        """Left to the parser, when there is text in which to count lines."""
+
+
 def _text(content: bytes) -> str | Problem:
-    if content.startswith((b"\xff\xfe", b"\xfe\xff")):
-        try:
-            content = content.decode("utf-16").encode()
-        except UnicodeDecodeError:
-            return Problem((), "this is not valid UTF-16 text", "save the file as UTF-8")
-    if b"\0" in content:
-        return Problem((), "this is a binary file", "give the path of a YAML text file")
     try:
-        return content.decode("utf-8-sig")
-    except UnicodeDecodeError as error:
-        before = content[:error.start]
-        position = (before.count(b"\n") + 1, len(before) - (before.rfind(b"\n") + 1) + 1)
-        return Problem((), "this is not UTF-8 text", "save the file as UTF-8", position=position)
+        text: str = _Decoder(content).buffer[:-1].removeprefix("\ufeff")   # it appends a NUL
+    except ReaderError as error:
+        before = content[:error.position]
+        position = (before.count(b"\n") + 1, len(before) - before.rfind(b"\n"))
+        return Problem((), f"this is not valid {error.encoding[:6].upper()} text", "save the file as UTF-8",
+                       position=position)
+    return Problem((), "this is a binary file", "give the path of a YAML text file") if "\0" in text else text
 
 
-class _TooDeep(Exception):
-    def __init__(self, position: Position) -> None:
-        super().__init__(position)
-        self.position = position
+class _PastLimit(Exception):
+    def __init__(self, what: str, instead: str, position: Position) -> None:
+        super().__init__(what)
+        self.problem = Problem((), what, instead, position=position)
 
 
-class _ShallowComposer(Composer):
-    """Refuses deep nesting long before Python's recursion limit is reached."""
+class _LimitedComposer(Composer):
+    """Stops long before Python's recursion limit is reached, and without parsing the rest of the file."""
 
-    _depth = 0
+    _depth = _values = 0
 
     def compose_node(self, parent: Node | None, index: object) -> Node | None:
         self._depth += 1
-        if self._depth > MOST_DEPTH:
-            raise _TooDeep(_mark_position(self.parser.peek_event().start_mark))
+        self._values += index is not None   # a key has no index
+        if self._depth > YAML_DEPTH:
+            raise _PastLimit(f"the file is nested too deeply (the limit is {YAML_DEPTH} levels)",
+                             "look for brackets that are not closed", self._next_position())
+        if self._values > YAML_VALUES:
+            raise _PastLimit(_TOO_MANY, "check that it is the right file", self._next_position())
         try:
             node: Node | None = super().compose_node(parent, index)
             return node
         finally:
             self._depth -= 1
 
+    def _next_position(self) -> Position:
+        return _mark_position(self.parser.peek_event().start_mark)
+
 
 def _composed(text: str) -> Node | Problem | None:
     """The YAML node tree, or None for an empty document."""
     yaml = YAML(typ="safe", pure=True)
-    yaml.Composer = _ShallowComposer
+    yaml.Composer = _LimitedComposer
     try:
         with warnings.catch_warnings():
             warnings.simplefilter("ignore")   # about anchors and numbers, which are checked here
@@ -170,9 +199,8 @@ def _composed(text: str) -> Node | Problem | None:
         before = text[:error.position]
         position = (before.count("\n") + 1, len(before) - before.rfind("\n"))
         return Problem((), "there is a control character", "remove it", position=position)
-    except _TooDeep as error:
-        return Problem((), "the file is nested too deeply", "look for brackets that are not closed",
-                       position=error.position)
+    except _PastLimit as error:
+        return error.problem
     except Exception as error:   # the scanner leaks KeyError, ValueError and others on odd input
         return Problem((), f"this is not YAML ({type(error).__name__} while reading it)",
                        "compare it with an example")
@@ -184,7 +212,7 @@ def _yaml_problem(error: MarkedYAMLError) -> Problem:
     said = " ".join(part for part in (error.problem, error.context) if part)
     wording = {
         r"'\\t'|tab": ("there is a tab", "indent with spaces"),
-        r"single document": ("a second document begins", "keep one cluster in a file: remove the --- line"),
+        r"single document": ("a second document begins", "keep one in a file: remove the --- line"),
         r"mapping values are not allowed": ("there is an unexpected colon",
                                             "check the indentation, and put text with a colon in quotes"),
         r"character '[@`%]'": ("the text begins with a character that YAML reserves", "put it in quotes"),
@@ -200,40 +228,50 @@ def _yaml_problem(error: MarkedYAMLError) -> Problem:
     for pattern, (what, instead) in wording.items():
         if re.search(pattern, said):
             return Problem((), what, instead, position=position)
-    return Problem((), f"this is not YAML ({said or 'it cannot be read'})",
+    return Problem((), f"this is not YAML ({error.context or 'it cannot be read'})",
                    "check quotes, brackets and indentation here and just before", position=position)
 
 
 class _Reading:
-    """One walk over the node tree. Aliases are followed, up to a limit on the total number of values."""
+    """One walk over the node tree. Aliases are followed, up to limits on what they expand to."""
 
-    def __init__(self) -> None:
+    def __init__(self, foreign: bool) -> None:
+        self.foreign = foreign
         self.problems: list[Problem] = []
         self.values: dict[Path, Position] = {}
         self.keys: dict[Path, Position] = {}
-        self.merged = 0
-        self.full = False
+        self.written: dict[Path, str] = {}
+        self.tagged: set[Path] = set()
+        self.passed = 0   # entries that are merged or repeated, and so may never become values
+        self.characters = 0
 
     def document(self, root: Node) -> Document:
-        data = self._data(root, ())
-        if self.full:
-            return Document(None, tuple(self.problems[-1:]))
-        return Document(data, tuple(self.problems), self.values, self.keys)
+        try:
+            data = self._data(root, ())
+        except _PastLimit as error:
+            return Document(None, (error.problem,))
+        return Document(data, tuple(self.problems), self.values, self.keys, written=self.written,
+                        tagged=frozenset(self.tagged))
 
     def _wrong(self, node: Node, what: str, instead: str, path: Path = ()) -> None:
         self.problems.append(Problem(path, what, instead, position=_start(node)))
 
-    def _give_up(self, node: Node) -> None:
-        self._wrong(node, "the file has too many values, or aliases that nest without end",
-                    "write the values out instead of aliases of aliases")
-        self.full = True
+    def _check_limits(self, node: Node, depth: int) -> None:
+        if depth > YAML_DEPTH:
+            what = f"the file has too many values: its aliases nest more than {YAML_DEPTH} levels deep"
+        elif max(len(self.values), self.passed) > YAML_VALUES:
+            what = _TOO_MANY
+        elif self.characters > YAML_CHARACTERS:
+            what = f"the file has more than {YAML_CHARACTERS:,} characters, with its aliases expanded"
+        else:
+            return
+        raise _PastLimit(what, "write the values out instead of aliases of aliases", _start(node))
 
     def _data(self, node: Node, path: Path) -> Data:
         self.values[path] = _start(node)
-        if self.full:
-            return None
-        if len(path) > MOST_DEPTH or len(self.values) > MOST_VALUES:
-            self._give_up(node)
+        self._check_limits(node, len(path))
+        if self.foreign and not str(node.tag).startswith(_TAG):
+            self.tagged.add(path)
             return None
         if isinstance(node, MappingNode):
             return self._mapping(node, path)
@@ -245,6 +283,7 @@ class _Reading:
         found: dict[str, Data] = {}
         for key, (key_node, value_node) in self._entries(node, 0).items():
             self.keys[(*path, key)] = _start(key_node)
+            self.characters += len(key)
             found[key] = self._data(value_node, (*path, key))
         return found
 
@@ -254,22 +293,25 @@ class _Reading:
         sources: list[Node] = []
         for key_node, value_node in node.value:
             if not isinstance(key_node, ScalarNode):
+                self.passed += 1
                 self._wrong(key_node, "a list or a group of settings cannot be a name", "write NAME: VALUE")
             elif key_node.tag == f"{_TAG}merge":
-                sources += value_node.value if isinstance(value_node, SequenceNode) else [value_node]
-            elif key_node.value in entries:
+                merged = value_node.value if isinstance(value_node, SequenceNode) else [value_node]
+                self.passed += len(merged) or 1
+                sources += merged
+            elif key_node.value in entries and not self.foreign:
+                self.passed += 1
                 line = _start(entries[key_node.value][0])[0]
                 self._wrong(key_node, f"{shown(key_node.value)} is written twice, first on line {line}",
                             "remove one of them")
             else:
+                self.passed += key_node.value in entries
                 entries[key_node.value] = (key_node, value_node)
+            self._check_limits(key_node, depth)
         for source in sources:
-            if self.full:
-                break
-            self.merged += 1 + len(source.value)
-            if depth >= MOST_DEPTH or self.merged > MOST_VALUES:
-                self._give_up(source)
-            elif isinstance(source, MappingNode):
+            if isinstance(source, MappingNode):
+                self.passed += len(source.value)
+                self._check_limits(source, depth + 1)
                 for key, entry in self._entries(source, depth + 1).items():
                     entries.setdefault(key, entry)
             else:
@@ -280,7 +322,9 @@ class _Reading:
     def _scalar(self, node: Node, path: Path) -> Data:
         text: str = node.value
         tag = str(node.tag)
-        if _UNPRINTABLE.search(text):
+        self.written[path] = text
+        self.characters += len(text)
+        if not self.foreign and _UNPRINTABLE.search(text):
             self._wrong(node, "the text contains a control character", "remove it", path)
             return None
         if tag in _TEXT_TAGS:
@@ -291,8 +335,8 @@ class _Reading:
             return text.lower() == "true"
         if tag in (f"{_TAG}int", f"{_TAG}float"):
             return text if _is_service_option(path) else _number(text)
-        self._wrong(node, f"the tag {tag.replace(_TAG, '!!')} is not used in cluster files", "remove it",
-                    path)
+        self._wrong(node, "the value begins with !, which YAML takes for a tag",
+                    "remove the tag, or put the text in quotes", path)
         return None
 
 

@@ -22,7 +22,7 @@ from fournines.cluster.config.names import structure_errors
 from fournines.cluster.config.policies import read_policies
 from fournines.cluster.config.rules import config_errors
 from fournines.cluster.config.values import options_from
-from fournines.cluster.document import MOST_BYTES, Data, Document, Path, Problem, read_document, setting_name
+from fournines.cluster.document import Data, Document, Path, Problem, read_document, setting_name
 from fournines.cluster.draft import Draft, draft_of
 from fournines.cluster.notation import Wrong, one_line, parse_override
 from fournines.cluster.rules import broken_rules
@@ -52,6 +52,7 @@ from fournines.cluster.wording import problems_of
 from fournines.distros import platform_of
 from fournines.errors import ClusterFileError
 from fournines.findings import Finding, Place, Severity, worst_first
+from fournines.limits import YAML_BYTES, read_limited
 
 
 def load(path: FilePath, specs: Mapping[str, type]) -> Cluster:
@@ -154,17 +155,15 @@ def _wrong_certificates(cluster: Cluster, path: FilePath) -> list[Problem]:
 
 
 def _content(path: FilePath) -> bytes:
-    """The file's bytes, up to one more than the size limit."""
     try:
-        with path.open("rb") as file:
-            return file.read(MOST_BYTES + 1)
+        return read_limited(path, YAML_BYTES)
     except FileNotFoundError:
         what, instead = "there is no such file", "give the path of a cluster file"
     except IsADirectoryError:
         what, instead = "this is a directory", "give the path of a cluster file in it"
     except (OSError, ValueError) as error:   # ValueError: a path with a NUL byte
         what = f"the file cannot be read ({getattr(error, 'strerror', None) or error})"
-        instead = "check its permissions"
+        instead = "check the path and its permissions"
     raise ClusterFileError([Finding(Severity.ERROR, what, instead, where=Place(str(path)))])
 
 

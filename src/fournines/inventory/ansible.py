@@ -16,7 +16,14 @@ from fournines.errors import FourninesError
 from fournines.findings import Place
 from fournines.inventory.inputs import Inputs
 from fournines.inventory.notes import Topic
-from fournines.inventory.reading import YAML_SUFFIXES, files_below, inside, read_text, read_variables
+from fournines.inventory.reading import (
+    YAML_SUFFIXES,
+    files_below,
+    inside,
+    read_content,
+    read_text,
+    read_variables,
+)
 from fournines.inventory.variables import Variable, defaults
 
 MAX_HOSTS = 5000
@@ -121,22 +128,21 @@ class Inventory:
     def _add_file(self, path: Path) -> None:
         """Like Ansible, try YAML first for a file without an extension."""
         self.inputs.take_file(path)
-        text = read_text(path)
-        if text.startswith("#!"):
+        content = read_content(path)
+        if content.startswith(b"#!"):
             raise FourninesError(f"{path} is an inventory script, which init does not run", hint=_SAVE_HOSTS)
         groups = read_variables(path) if path.suffix in YAML_SUFFIXES else None
-        if not path.suffix and not re.search(r"(?m)^\[", text):
+        if not path.suffix and not re.search(rb"(?m)^\[", content):
             with suppress(FourninesError):
                 groups = read_variables(path)
         if groups is None:
-            _add_ini(self, path, text)
+            _add_ini(self, path, read_text(path))
         elif "plugin" in groups and isinstance(groups["plugin"].value, str):
             raise FourninesError(f"{path} is for an inventory plugin, which init does not run",
                                  hint=_SAVE_HOSTS)
         else:
-            seen: set[tuple[str, int]] = set()
             for name, variable in groups.items():
-                _add_yaml_group(self, name, variable, (), seen)
+                _add_yaml_group(self, name, variable, ())
 
 
 def read_inventory(path: Path | None = None, *more: Path) -> Inventory:
@@ -205,21 +211,17 @@ def _literal(text: str) -> object:
     return text
 
 
-def _add_yaml_group(inventory: Inventory, name: str, variable: Variable, parents: tuple[str, ...],
-                    seen: set[tuple[str, int]]) -> None:
-    if name in parents or len(parents) > _MAX_DEPTH:
-        raise FourninesError(f"{variable.place}: group {shown(name)} is nested in itself, or too deeply",
+def _add_yaml_group(inventory: Inventory, name: str, variable: Variable, parents: tuple[str, ...]) -> None:
+    if name in parents:
+        raise FourninesError(f"{variable.place}: group {shown(name)} is nested in itself",
                              hint="correct its children")
-    if (name, id(variable.value)) in seen:   # an alias
-        return
-    seen.add((name, id(variable.value)))
     parts, group = inside(variable), inventory.group(name)
     group.variables |= inventory.inputs.record(inside(parts.pop("vars", None)))
     for pattern, own in _names(parts.pop("hosts", None)).items():
         inventory.add_hosts(name, pattern, inside(own), own.place)
     for child, content in _names(parts.pop("children", None)).items():
         group.children += [child] if child not in group.children else []
-        _add_yaml_group(inventory, child, content, (*parents, name), seen)
+        _add_yaml_group(inventory, child, content, (*parents, name))
     for key, each in parts.items() if isinstance(variable.value, dict | None) else [(name, variable)]:
         inventory.inputs.skip(Topic.HOSTS, each.place, f"{key} is not a group, hosts, children or vars")
 

@@ -23,7 +23,7 @@ from fournines.inventory.deployment import (
 )
 from fournines.inventory.kolla_config import read_overrides
 from fournines.inventory.notes import Topic
-from fournines.inventory.reading import read_text
+from fournines.inventory.reading import read_content
 from fournines.inventory.templates import is_true
 from fournines.inventory.variables import Variable, Variables, defaults
 
@@ -65,7 +65,7 @@ def read_kolla(path: Path, globals_file: Path | None) -> Deployment:
     require_controllers(inventory, path, "control", "name a kolla-ansible inventory, an "
                         "openstack_user_config.yml, or the configuration directory of Kayobe or OSISM")
     globals_file = globals_file or find_globals(path)
-    read_text(globals_file)   # nothing can be imported if this one is encrypted
+    read_content(globals_file)   # nothing can be imported if this one is encrypted
     base, inputs = globals_file.parent, inventory.inputs
     inputs.directories.append(base)
     files = (globals_file, *sorted((base / "globals.d").glob("*.yml")), *base.glob("passwords.yml"))

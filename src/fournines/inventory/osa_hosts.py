@@ -12,7 +12,7 @@ from fournines.inventory.ansible import Inventory
 from fournines.inventory.deployment import Deployment, Host, login_of
 from fournines.inventory.inputs import Inputs
 from fournines.inventory.notes import Topic
-from fournines.inventory.reading import files_below, inside, read_text
+from fournines.inventory.reading import files_below, inside, read_content
 from fournines.inventory.variables import Variable, Variables
 
 # Group names are written with underscores. Older releases have hyphens in them.
@@ -50,7 +50,7 @@ class UserConfig:
 
 def read_user_config(inputs: Inputs, path: Path) -> UserConfig:
     """Mappings are merged key by key, and an empty one replaces what came before."""
-    read_text(path)   # nothing can be imported if this one is encrypted
+    read_content(path)   # nothing can be imported if this one is encrypted
     config = UserConfig()
     for file in (path,
                  *(each for each in files_below(path.parent / "conf.d") if each.suffix in (".yml", ".yaml"))):

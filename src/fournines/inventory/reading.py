@@ -4,83 +4,68 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
 
-from ruamel.yaml import YAML
-from ruamel.yaml.constructor import SafeConstructor
-from ruamel.yaml.error import YAMLError
-from ruamel.yaml.nodes import MappingNode
-
-from fournines.cluster.notation import one_line
+from fournines.cluster.document import Data, Document, read_document
+from fournines.cluster.document import Path as Keys
 from fournines.errors import FourninesError
 from fournines.findings import Place
 from fournines.inventory.variables import Tagged, Variable
+from fournines.limits import INVENTORY_FILES, TEXT_BYTES, read_limited
 
-MAX_BYTES, MAX_FILES = 4 << 20, 10_000
-_COMMENT = re.compile(rb"(?m)^[ \t]*[#;].*")   # Ansible accepts any encoding there
 YAML_SUFFIXES = (".yml", ".yaml", ".json")
+_UNDECODED = re.compile(r"(?m)^(?![ \t]*[#;]).*\ufffd")   # Ansible accepts any bytes in a comment
 
 
 class Encrypted(FourninesError):
     """The file is an Ansible vault."""
 
 
-class _Mapping(dict[object, object]):
+class _Mapping(dict[str, object]):
     lines: dict[str, int]
 
 
-class _Constructor(SafeConstructor):
-    def check_mapping_key(self, *arguments: Any, **named: Any) -> bool:
-        return True   # as in Ansible, the last of two equal keys wins
-
-    def with_lines(self, node: MappingNode) -> Iterator[_Mapping]:
-        found = _Mapping()
-        yield found
-        found.update(self.construct_mapping(node))
-        found.lines = {key.value: key.start_mark.line + 1
-                       for key, _ in node.value if isinstance(key.value, str)}
-
-
-_Constructor.add_constructor(None, lambda constructor, node: Tagged())
-_Constructor.add_constructor("tag:yaml.org,2002:map", _Constructor.with_lines)
-
-
-def read_text(path: Path) -> str:
+def read_content(path: Path) -> bytes:
     """The content of an input file. Raises ``FourninesError``."""
     try:
-        with path.open("rb") as file:
-            content = file.read(MAX_BYTES + 1)
+        content = read_limited(path, TEXT_BYTES)
     except OSError as problem:
         raise FourninesError(f"{path}: {problem.strerror}",
                              hint="check the path and its permissions") from None
-    if len(content) > MAX_BYTES:
-        raise FourninesError(f"{path} is larger than {MAX_BYTES >> 20} MiB", hint="check the path")
     if content.startswith(b"$ANSIBLE_VAULT"):
         raise Encrypted(f"{path} is encrypted", hint="work on a copy, after ansible-vault decrypt")
-    content = _COMMENT.sub(lambda comment: comment[0].decode(errors="replace").encode(), content)
-    try:
-        return content.decode("utf-8-sig")
-    except UnicodeDecodeError as problem:
-        line = content.count(b"\n", 0, problem.start) + 1
-        raise FourninesError(f"{path} is not UTF-8 text", hint=f"save it as UTF-8; see line {line}") from None
+    return content
+
+
+def read_text(path: Path) -> str:
+    """The text of a file that is not YAML. Raises ``FourninesError``."""
+    text = read_content(path).decode("utf-8-sig", errors="replace")
+    if found := _UNDECODED.search(text):
+        line = text.count("\n", 0, found.start()) + 1
+        raise FourninesError(f"{path} is not UTF-8 text", hint=f"save it as UTF-8; see line {line}")
+    return text
 
 
 def read_variables(path: Path) -> dict[str, Variable]:
     """The top-level keys of a YAML file. Raises ``FourninesError``."""
-    text, yaml = read_text(path), YAML(typ="safe", pure=True)
-    yaml.Constructor, yaml.composer.warn_double_anchors = _Constructor, False
-    try:
-        data = yaml.load(text)
-    except (YAMLError, ValueError, TypeError, RecursionError) as problem:
-        mark = getattr(problem, "problem_mark", None)   # the full message quotes a line, which may be secret
-        reason = one_line(getattr(problem, "problem", None) or "a value cannot be read")
-        raise FourninesError(f"{Place(str(path), mark.line + 1 if mark else 0)}: invalid YAML: {reason}",
-                             hint="correct the file") from None
-    if data is not None and not isinstance(data, dict):
+    document = read_document(read_content(path), foreign=True)
+    is_mapping = isinstance(document.data, dict | None) and () not in document.tagged
+    for problem in document.problems or (() if is_mapping else document.pasted):
+        found = document.finding(problem, path)
+        raise FourninesError(f"{found.where}: {found.summary}", hint=found.remedy)
+    if not is_mapping:
         raise FourninesError(f"{path} is not a mapping of names to values", hint="check the path")
-    return inside(Variable(data, Place(str(path))))
+    return inside(Variable(_with_lines(document, document.data, ()), Place(str(path))))
+
+
+def _with_lines(document: Document, data: Data, keys: Keys) -> object:
+    if isinstance(data, list):
+        return [_with_lines(document, item, (*keys, index)) for index, item in enumerate(data)]
+    if isinstance(data, dict):
+        found = _Mapping({key: _with_lines(document, item, (*keys, key)) for key, item in data.items()})
+        found.lines = {key: document.keys[(*keys, key)][0] for key in data}
+        return found
+    return Tagged() if keys in document.tagged else data
 
 
 def inside(variable: Variable | None) -> dict[str, Variable]:
@@ -107,6 +92,7 @@ def files_below(directory: Path) -> list[Path]:
                     and not (Path(root, name).is_symlink() and Path(root, name).resolve() in seen)]
         seen.update(Path(root, name).resolve() for name in names)
         found += (path for name in files if name[0] != "." and (path := Path(root, name)).is_file())
-        if len(found) + len(seen) > MAX_FILES:
-            raise FourninesError(f"{directory} has more than {MAX_FILES} files", hint="check the path")
+        if len(found) + len(seen) > INVENTORY_FILES:
+            raise FourninesError(f"{directory} has more than {INVENTORY_FILES:,} files",
+                                 hint="check the path")
     return sorted(found)

@@ -104,8 +104,8 @@ class Evaluation:
         raise Unknown
 
     def _item(self, collection: object, key: object) -> object:
-        if isinstance(collection, dict) and isinstance(key, _SCALAR) and key in collection:
-            return self.value(collection[key])
+        if isinstance(collection, dict) and isinstance(key, _SCALAR) and str(key) in collection:
+            return self.value(collection[str(key)])
         if isinstance(collection, list) and isinstance(key, int) and 0 <= key < len(collection):
             return self.value(collection[key])
         raise Unknown

@@ -54,7 +54,7 @@ def test_an_openrc_with_an_application_credential_is_enough(monkeypatch: pytest.
     (f"{{auth: {{{USER}, password: made-up}}, cacert: /nowhere.pem}}", "cannot read the CA file /no"),
     (f"{{auth: {{{USER}, password: made-up}}, cert: /nowhere.pem}}", "cannot use /nowhere.pem"),
     ("{auth: {auth_url: keystone, username: a, password: made-up, project_id: p}}", "not the URL of a"),
-    ("{auth: {password: made-up: [}}", "line 1, is not valid YAML"),
+    ("{auth: {password: made-up: [}}", "clouds.yaml:1:.*a comma is missing"),
     ("made-up", "cannot read the cloud's settings")])
 def test_unusable_credentials_are_refused_without_their_secret(clouds_yaml: Path, entry: str,
                                                                message: str) -> None:
@@ -70,3 +70,19 @@ def test_the_hint_names_the_clouds(clouds_yaml: Path, name: str) -> None:
     with pytest.raises(Refused) as refusal:
         load_account(name)
     assert refusal.value.hint.endswith(": prod")
+
+
+ALIASES = "l0: &l0 [a]\n" + "".join(f"l{n + 1}: &l{n + 1} [{f'*l{n}, ' * 9}]\n" for n in range(9))
+
+
+@pytest.mark.parametrize("name", ["clouds.yaml", "secure.yaml"])
+@pytest.mark.parametrize(("text", "message"), [
+    ("clouds: " + "[" * 5000, "nested too deeply"), (ALIASES, "too many values"),
+    ("#" * (2 << 20), "the limit is 1 MiB"), ("clouds: !own {}", "openstacksdk cannot read")],
+    ids=["deep", "aliases", "large", "tag"])
+def test_a_file_that_cannot_be_used_is_refused_and_not_skipped(clouds_yaml: Path, name: str, text: str,
+                                                               message: str) -> None:
+    clouds_yaml.with_name(name).write_text(text)
+    with pytest.raises(Refused, match=message) as refusal:
+        load_account("prod")
+    assert name in refusal.value.message

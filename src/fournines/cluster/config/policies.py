@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 
 from fournines.cluster.config.rules import services_of
-from fournines.cluster.document import MOST_BYTES, Problem, read_document
+from fournines.cluster.document import Problem, read_file
 from fournines.cluster.notation import Wrong
 from fournines.cluster.topology import Cluster
 from fournines.cluster.wording import proposal
@@ -39,8 +39,7 @@ def read_policies(cluster: Cluster, files: Mapping[str, str],
 
 def _rules(path: Path) -> dict[str, str]:
     try:
-        with path.open("rb") as file:
-            document = read_document(file.read(MOST_BYTES + 1))
+        document = read_file(path)
     except (OSError, ValueError) as error:
         raise Wrong(f" cannot be read: {getattr(error, 'strerror', None) or error}",
                     "write its path relative to the cluster file") from None

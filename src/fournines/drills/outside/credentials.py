@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import getpass
 import os
 import re
@@ -15,9 +14,11 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
 
+from fournines.cluster.document import read_file
 from fournines.drills.clients import trust
 from fournines.drills.model.settings import KeystoneSettings
 from fournines.errors import Refused
+from fournines.limits import TEXT_BYTES, read_limited
 
 PASSWORD, APPLICATION_CREDENTIAL = ("password", "v3password"), "v3applicationcredential"
 _CERTIFICATE = re.compile(r"-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----")
@@ -69,9 +70,9 @@ def load_account(cloud: str = "", region: str = "") -> Account:
 
 def _load(cloud: str, region: str) -> Any:
     """The loader's ``CloudRegion``."""
-    import yaml
     from keystoneauth1.exceptions import ClientException
     from openstack.config import OpenStackConfig
+    from openstack.config.loader import CONFIG_FILES, SECURE_FILES, VENDOR_FILES
     from openstack.exceptions import ConfigException
 
     given = {name.removeprefix("OS_").lower(): value for name, value in os.environ.items()
@@ -79,10 +80,17 @@ def _load(cloud: str, region: str) -> Any:
     if region:
         given["region_name"] = region
     names: list[str] = []
+    clouds = _checked(os.environ.get("OS_CLIENT_CONFIG_FILE", ""), *CONFIG_FILES)
+    secure = _checked(os.environ.get("OS_CLIENT_SECURE_FILE", ""), *SECURE_FILES)
+    vendors = _checked(*VENDOR_FILES)
     try:
         loader = OpenStackConfig(load_envvars=False, pw_func=_ask_password if sys.stdin.isatty() else None,
-                                 config_files=_files("OS_CLIENT_CONFIG_FILE", "CONFIG_FILES"),
-                                 secure_files=_files("OS_CLIENT_SECURE_FILE", "SECURE_FILES"))
+                                 config_files=[clouds], secure_files=[secure], vendor_files=[vendors])
+        for name, taken in ((clouds, loader.config_filename),
+                            (secure, getattr(loader, "secure_config_filename", secure))):   # not in 4.0
+            if name and not taken:   # the loader skips a file that its own parser refuses
+                raise Refused(f"openstacksdk cannot read {name}",
+                              hint="save it as UTF-8, without tabs and without YAML tags")
         names = [name for name in loader.get_cloud_names() if name != "defaults"]
         if cloud and cloud not in names:
             raise Refused(f"there is no cloud {cloud} in {loader.config_filename or 'any clouds.yaml'}",
@@ -91,33 +99,33 @@ def _load(cloud: str, region: str) -> Any:
             raise Refused("no cloud is selected",
                           hint=f"give --os-cloud with one of: {', '.join(names)}" if names else _WHERE)
         return loader.get_one(cloud, **given)
-    except yaml.YAMLError as problem:   # its text quotes the line, which may have a password
-        mark = getattr(problem, "problem_mark", None)
-        where = f"{mark.name}, line {mark.line + 1}," if mark else "clouds.yaml or secure.yaml"
-        raise Refused(f"{where} is not valid YAML", hint="correct it") from None
     except (ConfigException, ClientException) as problem:
         raise Refused(f"cannot use the credentials: {problem}", hint="`openstack token issue` must work with "
                                                                       "them") from None
-    except (AttributeError, KeyError, IndexError, TypeError, ValueError) as problem:
+    except Refused:
+        raise
+    except Exception as problem:   # it checks no types, and its parser's errors quote lines with passwords
         raise Refused(f"openstacksdk cannot read the cloud's settings ({type(problem).__name__})",
                       hint="`openstack token issue` must work with them") from None
 
 
-def _files(variable: str, default: str) -> list[str]:
-    """The file that the variable names, then the loader's own search path.
+def _checked(*names: str) -> str:
+    """The first file that may be read, or "". Raises ``Refused`` if it is not YAML within the limits.
 
-    Raises yaml.YAMLError if the first that exists is invalid. The loader would silently take the next.
+    The loader has no limits, but still parses the file itself, so that values mean what they do to a client.
     """
-    import yaml
-    from openstack.config import loader
-
-    named = os.environ.get(variable)
-    files = [*([named] if named else []), *getattr(loader, default)]
-    for name in files:
-        with contextlib.suppress(OSError), open(name, "rb") as file:
-            yaml.safe_load(file)
-            break
-    return files
+    for name in filter(None, names):
+        try:
+            document = read_file(Path(name), foreign=True)
+        except (FileNotFoundError, NotADirectoryError, PermissionError):
+            continue
+        except OSError as problem:
+            raise Refused(f"cannot read {name}: {problem.strerror}", hint=_WHERE) from None
+        for mistake in document.problems:
+            found = document.finding(mistake, name)
+            raise Refused(f"{found.where}: {found.summary}", hint=found.remedy)
+        return name
+    return ""
 
 
 def _ask_password(prompt: str | None = None) -> str:
@@ -137,7 +145,7 @@ def _host_of(url: str) -> str:
 
 def _roots(file: Path) -> str:
     try:
-        certificates = _CERTIFICATE.findall(file.read_text(errors="replace"))
+        certificates = _CERTIFICATE.findall(read_limited(file, TEXT_BYTES).decode(errors="replace"))
     except OSError as problem:
         raise Refused(f"cannot read the CA file {file}: {problem.strerror}",
                       hint="correct cacert in clouds.yaml, or OS_CACERT") from None

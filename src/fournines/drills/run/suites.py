@@ -17,7 +17,7 @@ from dataclasses import dataclass, replace
 from difflib import get_close_matches
 from pathlib import Path
 
-from fournines.cluster.document import MOST_BYTES, Data, Document, Problem, read_document
+from fournines.cluster.document import Data, Document, Problem, read_document
 from fournines.cluster.topology import Cluster
 from fournines.drills.analysis.expectation import FORMS, parse
 from fournines.drills.catalog import DRILLS, FAMILIES, NAMED
@@ -27,6 +27,7 @@ from fournines.drills.run.retarget import ROLES
 from fournines.drills.run.series import Planned, times
 from fournines.errors import DrillError, SuiteFileError
 from fournines.findings import Finding, Place, Severity
+from fournines.limits import YAML_BYTES, read_limited
 
 MOST_TIMES = 1000
 _EXAMPLE = "see `fournines drill suite --help`"
@@ -126,8 +127,7 @@ def suite_of(word: str) -> Suite:
         raise DrillError(f"there is no suite {word}",
                          hint=f"there are: {', '.join(SUITES)}; or give a YAML file")
     try:
-        with path.open("rb") as file:
-            content = file.read(MOST_BYTES + 1)
+        content = read_limited(path, YAML_BYTES)
     except OSError as problem:
         raise DrillError(f"{path} cannot be read: {problem.strerror}", hint=_EXAMPLE) from None
     return read_suite(content, path)

@@ -1,0 +1,77 @@
+"""How large an input may be, and reads that keep to that. docs/reference/input-limits.md shows every value.
+
+Each limit is above what a site has, and low enough that a wrong or hostile file is refused in seconds. Like
+``durable``, this module raises plain ``OSError``, and callers say what could not be read.
+"""
+
+from __future__ import annotations
+
+import errno
+import io
+import os
+from collections.abc import Iterator
+from pathlib import Path
+
+MIB = 1 << 20
+
+YAML_BYTES = MIB   # a cluster file of several thousand nodes
+YAML_DEPTH = 20
+YAML_VALUES = 100_000
+YAML_CHARACTERS = 16_000_000   # with aliases expanded
+
+TEXT_BYTES = 4 * MIB
+
+INVENTORY_FILES = 10_000
+INVENTORY_HOSTS = 5000
+INVENTORY_GROUPS = 5000
+INVENTORY_ENTRIES = 500_000   # hosts and their own variables, each time that they are named
+INVENTORY_VARIABLES = 10_000_000   # each counted for every host that has it
+
+AUDIT_FILE_BYTES = 16 * MIB
+AUDIT_FILE_LINES = 400_000
+AUDIT_BYTES = 512 * MIB
+AUDIT_LINES = 2_000_000   # without comments and blank lines
+ARCHIVE_MEMBERS = 500_000
+ARCHIVE_BYTES = 16 * 1024 * MIB
+ARCHIVE_HEADER_BYTES = MIB
+
+STORED_BYTES = 512 * MIB
+STORED_LINE_BYTES = 64 * MIB
+AGE_HEADER_BYTES = 64 * 1024
+
+
+def size(count: int) -> str:
+    """A limit in bytes as text, such as ``4 MiB``."""
+    units = ((30, "GiB"), (20, "MiB"), (10, "KiB"), (0, "bytes"))
+    return next(f"{count >> shift} {unit}" for shift, unit in units if count % (1 << shift) == 0)
+
+
+def too_large(most_bytes: int) -> str:
+    """The reason to give for a file past its limit."""
+    return f"it is too large: the limit is {size(most_bytes)}"
+
+
+def read_limited(path: Path, most_bytes: int) -> bytes:
+    """The content of a file, a pipe or a device. Raises ``OSError``, also if there is too much of it."""
+    content = bytearray()
+    with path.open("rb") as file:
+        stated = os.fstat(file.fileno()).st_size
+        while max(stated, len(content)) <= most_bytes:
+            if not (piece := file.read(MIB)):
+                return bytes(content)
+            content += piece
+    raise OSError(errno.EFBIG, too_large(most_bytes), str(path))
+
+
+def read_text(path: Path) -> str:
+    """A small UTF-8 file, such as a key or a certificate. Raises ``OSError`` or ``UnicodeDecodeError``."""
+    return io.TextIOWrapper(io.BytesIO(read_limited(path, TEXT_BYTES)), encoding="utf-8").read()
+
+
+def read_lines(path: Path) -> Iterator[bytes]:
+    """The lines of a log of any length, with their ends. Raises ``OSError``, also at one that is too long."""
+    with path.open("rb") as file:
+        while line := file.readline(STORED_LINE_BYTES + 1):
+            if len(line) > STORED_LINE_BYTES:
+                raise OSError(errno.EFBIG, f"it has a line of more than {size(STORED_LINE_BYTES)}", str(path))
+            yield line
