@@ -129,6 +129,13 @@ def test_disks_are_never_guessed():
     ({"hosts": "[control:kids]\n"}, "hosts:1: unknown kind"),
     ({"hosts": "[control]\nctl[3:1]\n"}, "not a host or a range"),
     ({"hosts": "[control]\nctl[1:99999999]\n"}, "more than 5000 hosts"),
+    ({"hosts": "[control]\nctl:[1:9999]\n"}, "hosts:2: there are more than 5000 hosts"),
+    ({"hosts": "[control]\n" + f"c[1:4000] {' '.join(f'v{n}=1' for n in range(99))}\n" * 2},
+     "hosts:3: hosts and their variables are named more than 500,000 times"),
+    ({"hosts": "".join(f"[g{n}]\n" for n in range(5001))}, "more than 5000 groups"),
+    ({"hosts": "[control]\nc[1:4000]\n[all:vars]\n" + "".join(f"v{n}=1\n" for n in range(3000)),
+      "globals.yml": VIP}, "more than 10,000,000 variables"),
+    ({"hosts": "#" * (5 << 20)}, "the limit is 4 MiB"),
     ({"hosts": "#!/bin/sh\n"}, "does not run"),
     ({"hosts": CONTROL, "globals.yml": "a: b\nc: [\n"}, "globals.yml:3:1: a bracket is not closed"),
     ({"hosts": CONTROL, "globals.yml": "a: b\nc:\u00a0d\ne: f\n"}, "globals.yml:2:3: YAML does not take"),
@@ -354,3 +361,16 @@ def test_a_second_external_network_of_kayobe():
     ovn = translated("site/inventory")[0].layers["ovn"]
     assert ovn.external_networks["physnet2"].floating_range == "10.77.0.5-10.77.0.9"
     assert ovn.provider_networks["physnet2"].interface == "eno9"
+
+
+def test_too_many_hosts_in_a_directory_are_not_a_skipped_file():
+    write({"inv/a": CONTROL, "inv/b": "[compute]\nc[1:4999]\n", "globals.yml": VIP})
+    with pytest.raises(FourninesError, match="more than 5000 hosts"):
+        read_inventory(Path("inv"))
+
+
+def test_other_bytes_than_utf_8_are_refused_outside_comments():
+    Path("hosts").write_bytes(b"# caf\xe9\n[control]\nc1 room=caf\xe9\n")
+    with pytest.raises(FourninesError, match="not UTF-8") as caught:
+        read_inventory(Path("hosts"))
+    assert "line 3" in caught.value.hint

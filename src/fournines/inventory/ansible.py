@@ -9,12 +9,13 @@ import warnings
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field
+from itertools import islice
 from pathlib import Path
 
 from fournines.cluster.notation import shown
 from fournines.errors import FourninesError
 from fournines.findings import Place
-from fournines.inventory.inputs import Inputs
+from fournines.inventory.inputs import Inputs, refuse_too_many_variables
 from fournines.inventory.notes import Topic
 from fournines.inventory.reading import (
     YAML_SUFFIXES,
@@ -25,8 +26,8 @@ from fournines.inventory.reading import (
     read_variables,
 )
 from fournines.inventory.variables import Variable, defaults
+from fournines.limits import INVENTORY_ENTRIES, INVENTORY_GROUPS, INVENTORY_HOSTS
 
-MAX_HOSTS = 5000
 _IGNORED = ("~", ".orig", ".bak", ".cfg", ".retry", ".pyc", ".pyo", ".swp", ".rpm", ".md", ".txt", ".rst")
 _NOT_INVENTORY = {"group_vars", "host_vars", "vars_plugins"}
 _SAVE_HOSTS = "save its hosts with ansible-inventory --list --yaml --output hosts.yml"
@@ -34,6 +35,10 @@ _SECTION = re.compile(r"\[([^:\]\s]+)(?::(\w+))?\]\s*(?:[#;].*)?")
 _RANGE = re.compile(r"\[(?:(\d{0,9}):(\d{1,9})|([A-Za-z]):([A-Za-z]))(?::([1-9]\d{0,8}))?\]")
 _PORT = re.compile(r"([^:]+):(\d{1,5})")
 _MAX_DEPTH = 20
+
+
+class _TooMany(FourninesError):
+    """The inventory as a whole is past a limit, so skipping one of its files would not help."""
 
 
 @dataclass(slots=True)
@@ -57,19 +62,29 @@ class Inventory:
     places: dict[str, Place] = field(default_factory=dict)
     """Where each host is first named."""
     inputs: Inputs = field(default_factory=Inputs)
+    _entries: int = 0
 
     def group(self, name: str) -> Group:
         """The group, which is created if it is new."""
-        return self.groups.setdefault(name, Group())
+        if name not in self.groups:
+            if len(self.groups) >= INVENTORY_GROUPS:
+                raise _TooMany(f"the inventory has more than {INVENTORY_GROUPS} groups, at {shown(name)}",
+                               hint="import a copy without the groups that OpenStack does not use")
+            self.groups[name] = Group()
+        return self.groups[name]
 
     def members(self, name: str) -> list[str]:
         """The hosts of a group and of its descendants."""
         if name == "all":
             return list(self.hosts)
-        names = [name]
+        names = [name] if name in self.groups else []
+        seen = set(names)
         for each in names:
-            names += [child for child in self.groups.get(each, Group()).children if child not in names]
-        return list(dict.fromkeys(host for each in names for host in self.groups.get(each, Group()).hosts))
+            for child in self.groups[each].children:
+                if child not in seen:
+                    seen.add(child)
+                    names.append(child)
+        return list(dict.fromkeys(host for each in names for host in self.groups[each].hosts))
 
     def variables(self) -> dict[str, dict[str, Variable]]:
         """Each host's variables. Its own win over its groups', and a child group's over its parent's."""
@@ -79,9 +94,13 @@ class Inventory:
                       for child in group.children if depth[child] <= depth[name]}
         order = sorted(self.groups, key=lambda name: (depth[name], _priority(self.groups[name]), name))
         found: dict[str, dict[str, Variable]] = {host: {} for host in self.hosts}
+        count = 0
         for name, variables in (*((name, self.groups[name].variables) for name in order),
                                 *((name, self.groups[name].from_files) for name in order)):
-            for host in self.members(name) if variables else ():
+            members = self.members(name) if variables else ()
+            count += len(members) * len(variables)
+            refuse_too_many_variables(count)
+            for host in members:
                 found[host] |= variables
         return {host: found[host] | own | defaults({"inventory_hostname": host,
                                                     "inventory_hostname_short": host.partition(".")[0]})
@@ -89,7 +108,9 @@ class Inventory:
 
     def add_hosts(self, group: str, pattern: str, variables: dict[str, Variable], place: Place) -> None:
         """Add the hosts of a pattern such as ``ctl[01:03]:2222``."""
-        for name in _expanded(pattern, place):
+        names = list(islice(_expanded(pattern, place), INVENTORY_HOSTS + 1))
+        _refuse_too_many_hosts(len(names), place)
+        for name in names:
             with_port = _PORT.fullmatch(name)
             host = with_port[1] if with_port else name
             port = {"ansible_port": Variable(with_port[2], place)} if with_port else {}
@@ -100,8 +121,11 @@ class Inventory:
         self.group(group).hosts[host] = None
         self.hosts.setdefault(host, {}).update(self.inputs.record(variables))
         self.places.setdefault(host, place)
-        if len(self.hosts) > MAX_HOSTS:
-            raise FourninesError(f"{place}: there are more than {MAX_HOSTS} hosts", hint="check the ranges")
+        _refuse_too_many_hosts(len(self.hosts), place)
+        self._entries += 1 + len(variables)
+        if self._entries > INVENTORY_ENTRIES:
+            raise _TooMany(f"{place}: hosts and their variables are named more than {INVENTORY_ENTRIES:,} "
+                           "times", hint="check the ranges")
 
     def add_source(self, path: Path) -> None:
         """Read an inventory file or directory. In a directory, what Ansible would run or skip is listed."""
@@ -113,6 +137,8 @@ class Inventory:
             if not (file.name.endswith(_IGNORED) or _NOT_INVENTORY & {*file.relative_to(path).parts}):
                 try:
                     self._add_file(file)
+                except _TooMany:
+                    raise
                 except FourninesError as problem:
                     self.inputs.skip(Topic.HOSTS, "", problem.message, problem.hint)
 
@@ -153,6 +179,11 @@ def read_inventory(path: Path | None = None, *more: Path) -> Inventory:
     for source in sources:
         inventory.add_variable_files(source if source.is_dir() else source.parent)
     return inventory
+
+
+def _refuse_too_many_hosts(count: int, place: Place) -> None:
+    if count > INVENTORY_HOSTS:
+        raise _TooMany(f"{place}: there are more than {INVENTORY_HOSTS} hosts", hint="check the ranges")
 
 
 def _priority(group: Group) -> int:

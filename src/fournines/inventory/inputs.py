@@ -8,14 +8,23 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from fournines.errors import FourninesError
 from fournines.findings import Finding, Place
 from fournines.inventory.notes import Topic, note, topic_of
 from fournines.inventory.reading import Encrypted, inside, read_variables
 from fournines.inventory.templates import is_template, is_true
 from fournines.inventory.variables import Setting, Tagged, Variable, Variables
+from fournines.limits import INVENTORY_VARIABLES
 
 _SECRETS = re.compile(r"(passwords|(.*[_-])?secrets?)(\.ya?ml)?")
 _KEEP_PASSWORDS = "to keep them, give them to fournines import-secrets before the first plan"
+
+
+def refuse_too_many_variables(count: int) -> None:
+    """Raises ``FourninesError`` past the limit. Each host gets its own copy of all its variables."""
+    if count > INVENTORY_VARIABLES:
+        raise FourninesError(f"the hosts have more than {INVENTORY_VARIABLES:,} variables in all",
+                             hint="import a copy without the variables that OpenStack does not use")
 
 
 @dataclass(slots=True)
@@ -29,6 +38,7 @@ class Inputs:
     _variables: dict[Setting, object] = field(default_factory=dict)
     _effective: set[Setting] = field(default_factory=set)
     _used: set[Setting] = field(default_factory=set)
+    _in_scopes: int = 0
 
     def skip(self, topic: Topic, where: Place | str, what: str, remedy: str = "") -> None:
         """Note something that the cluster file will not have."""
@@ -75,6 +85,8 @@ class Inputs:
 
     def scope(self, defined: Mapping[str, Variable]) -> Variables:
         """Variables that take effect on an imported host."""
+        self._in_scopes += len(defined)
+        refuse_too_many_variables(self._in_scopes)
         self._effective.update((name, each.place) for name, each in defined.items())
         return Variables(defined, self._used)
 
