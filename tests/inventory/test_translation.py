@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from oslo_config import cfg
 from ruamel.yaml import YAML
 
 from fournines.api import initializing, load
@@ -374,3 +375,69 @@ def test_other_bytes_than_utf_8_are_refused_outside_comments():
     with pytest.raises(FourninesError, match="not UTF-8") as caught:
         read_inventory(Path("hosts"))
     assert "line 3" in caught.value.hint
+
+
+@pytest.mark.parametrize("written", ["^a{2}$$", r"5 \$ or 6 $", r"\\$x", "$$$$name", "$1"])
+def test_a_service_reads_the_same_value_as_before(written):
+    def as_read(file):
+        config = cfg.ConfigOpts()
+        config.register_opt(cfg.StrOpt("password_regex_description"), "security_compliance")
+        config(["--config-file", file])
+        return config.security_compliance.password_regex_description
+
+    write({"hosts": CONTROL, "globals.yml": VIP,
+           "config/keystone.conf": f"[security_compliance]\npassword_regex_description = {written}\n"})
+    translated("hosts")
+    files = load("cluster.yaml").blueprint_with_placeholders().files["ctl1"]
+    Path("new.conf").write_bytes(next(each.content for each in files if each.path.endswith("/keystone.conf")))
+    assert as_read("new.conf") == as_read("config/keystone.conf")
+
+
+def test_an_option_that_refers_to_another_is_listed():
+    write({"hosts": CONTROL + COMPUTES, "globals.yml": VIP,
+           "config/nova.conf": "[DEFAULT]\ninstances_path = $state_path/vms\ntempdir = ${state_path}/tmp\n"})
+    cluster, skipped = translated("hosts")
+    assert not cluster.config
+    assert skipped.count("refers to another option") == 2
+
+
+def test_the_mtu_goes_to_the_layer_that_derives_it():
+    write({"hosts": CONTROL + COMPUTES, "globals.yml": VIP,
+           "config/neutron.conf": "[default]\nglobal_physnet_mtu = 8950\n"})
+    cluster, _ = translated("hosts")
+    assert (cluster.specs.ovn.mtu, cluster.config) == (8950, ())
+
+
+def test_the_pools_and_users_of_an_external_ceph_keep_their_names():
+    write({"hosts": CONTROL + COMPUTES, "globals.yml": VIP + (
+        "enable_cinder: true\nnova_backend_ceph: true\nceph_glance_pool_name: images\n"
+        "ceph_nova_pool_name: ssd\nceph_cinder_user: os\nceph_nova_user: '{{ ceph_cinder_user }}'\n"
+        "ceph_cinder_backup_pool_name: cold\nceph_cinder_backup_user: saver\n")})
+    cluster, skipped = translated("hosts")
+    external = cluster.layers["ceph"].external
+    assert (external.pools, external.users) == (
+        {"vms": "ssd"}, {"cinder": "os", "nova": "os", "cinder-backup": "saver"})
+    assert cluster.layers["api"].volume_backups.pool == "cold"
+    assert "keyring there for glance, os, saver" in Path("cluster.yaml").read_text()
+    assert "ceph_" not in skipped
+
+
+@pytest.mark.parametrize("interfaces", [
+    "network_interfaces:\n- {device: lo, method: loopback}\n" + "".join(
+        f"- {{device: v{n}, address: '10.{n}.0.{{{{ id }}}}', netmask: 255.255.254.0}}\n" for n in (1, 2, 3)),
+    "network_vlans:\n" + "".join(
+        f"  v{n}: {{addresses: ['fd00::1/64', '10.{n}.0.{{{{ id }}}}/23']}}\n" for n in (1, 2, 3))],
+    ids=["interfaces", "netplan"])
+def test_osism_has_the_addresses_of_the_interfaces(interfaces):
+    hosts = "".join(f"n{n} id={n + 40} ansible_host=192.0.2.{n}\n" for n in (1, 2, 3))
+    write({"site/inventory/20-roles": f"[control]\n{hosts}[compute]\nn3\n",
+           "site/inventory/group_vars/all.yml": interfaces,
+           "site/environments/kolla/configuration.yml":
+           "api_interface: v1\nkolla_external_vip_interface: v2\ntunnel_interface: v3\n"
+           "kolla_internal_vip_address: 10.1.1.9\nkolla_external_vip_address: 10.2.1.9\n"
+           "kolla_enable_tls_external: false\nneutron_external_interface: eth3\n"})
+    cluster, _ = translated("site")
+    assert {name: str(address) for name, address in cluster.node("n2").addresses.items()} == {
+        "management": "10.1.0.42", "public": "10.2.0.42", "tunnel": "10.3.0.42"}
+    assert {cluster.networks[name].cidr.prefixlen for name in ("management", "public", "tunnel")} == {23}
+    assert cluster.node("n2").reach.host == "192.0.2.2"

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from fournines.cluster.config.names import NOVA_FILTERS, REMOVED_FILTERS
 from fournines.cluster.topology import INTERNAL, PUBLIC
-from fournines.inventory.deployment import Deployment, Option
+from fournines.inventory.deployment import Deployment, Option, oslo_literal
 from fournines.inventory.notes import Topic
 from fournines.inventory.writer import Key, Outline
 
@@ -120,15 +120,36 @@ def add_options(outline: Outline, deployment: Deployment, directory: Path) -> No
 
 def _add_option(outline: Outline, deployment: Deployment, service: str, by_host: dict[str, Option]) -> None:
     """If every node of the service has the option, the most common value is the cluster's."""
-    by_host = {host: _without_removed_filters(deployment, option) for host, option in by_host.items()}
+    by_host = {host: _without_removed_filters(deployment, literal) for host, option in by_host.items()
+               if (literal := _as_read(deployment, option))}
     nodes = {index: by_host.get(host.name)
              for index, host in enumerate(deployment.hosts) if host.runs(service)}
     usual = None if None in nodes.values() else Counter(nodes.values()).most_common(1)[0][0]
-    if usual:
+    if usual and not _take_mtu(outline, usual):
         _put_option(outline, (), usual)
     for index, option in nodes.items():
         if option and option != usual:
             _put_option(outline, ("nodes", index), option)
+
+
+def _as_read(deployment: Deployment, option: Option) -> Option | None:
+    """With the value that the service reads, because a value in a cluster file has no escapes."""
+    written = [option.value] if isinstance(option.value, str) else option.value
+    values = [value for text in written if (value := oslo_literal(text)) is not None]
+    if len(values) < len(written):
+        deployment.note(Topic.OPTIONS, option.place, f"{option.name} refers to another option with $",
+                        "add it to config with the value written out")
+        return None
+    return replace(option, value=values[0] if isinstance(option.value, str) else values)
+
+
+def _take_mtu(outline: Outline, option: Option) -> bool:
+    """Move Neutron's MTU to the layer that derives it. Returns whether the option is that one."""
+    if option.key != ("neutron", "DEFAULT", "global_physnet_mtu") or not re.fullmatch(r"[0-9]{1,5}",
+                                                                                      str(option.value)):
+        return False
+    outline.put(("layers", "ovn", "mtu"), int(str(option.value)), f"from {option.place}")
+    return True
 
 
 def _without_removed_filters(deployment: Deployment, option: Option) -> Option:

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+import re
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from ipaddress import IPv4Address, IPv4Network
 from pathlib import Path
@@ -123,6 +124,8 @@ class Deployment:
     gateway: IPv4Address | None = None
     """The router of the external network."""
     floating_range: str = ""
+    ceph_names: dict[tuple[str, str], tuple[str, Place | str]] = field(default_factory=dict)
+    """The site's name and its place, by ("users" or "pools", the usual name), where the two differ."""
     ceph_configs: list[Path] = field(default_factory=list)
     """Every ceph.conf that was found. ``ceph_config`` is the one to use."""
     effective: dict[tuple[str, str, str], dict[str, Option]] = field(default_factory=dict)
@@ -175,10 +178,16 @@ class Deployment:
                       f"store it as ldap.{domain.lower()} with fournines import-secrets")
         elif name in ("tls_cacertfile", "tls_cacertdir"):
             self.note(Topic.OPTIONS, place, f"{name} of domain {domain}", "name a copy of the CA as its ca")
-        elif value is None:
+        elif value is None or (literal := oslo_literal(value)) is None:
             self.note(Topic.OPTIONS, place, f"{name} of domain {domain} is not a plain value of [ldap]")
         else:
-            options[name] = value
+            options[name] = literal
+
+    def take_ceph_names(self, variables: Variables, names: Mapping[str, tuple[str, str]]) -> None:
+        """``names`` has the variables that name a user or a pool, each with its key in ``ceph_names``."""
+        for variable, key in names.items():
+            if (name := variables.text(variable, key[1])) not in ("", key[1]):
+                self.ceph_names[key] = name, variables.place(variable)
 
     def assign_options(self) -> None:
         """Set each option that was only added to ``options``, on its host or on all that run its service."""
@@ -210,6 +219,12 @@ def ipv4(text: str) -> IPv4Address | None:
         return IPv4Address(text)
     except ValueError:
         return None
+
+
+def oslo_literal(text: str) -> str | None:
+    r"""What oslo.config reads: ``$$`` and ``\$`` are one ``$``. None if it would insert another option."""
+    parts = text.replace("\\$", "$$").split("$$")
+    return None if any(re.search(r"\$\{?[A-Za-z_]", part) for part in parts) else "$".join(parts)
 
 
 def login_of(host: Host, variables: Variables) -> None:

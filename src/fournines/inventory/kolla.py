@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from fournines.cluster.notation import shown
+from fournines.cluster.specs import BACKUP_USER
 from fournines.cluster.topology import COMPUTE, CONTROLLER, GATEWAY, INTERNAL, PUBLIC
 from fournines.errors import FourninesError
 from fournines.inventory.ansible import Inventory, read_inventory
@@ -40,9 +41,11 @@ _ON_CONTROLLERS = ("mariadb", "rabbitmq", "memcached", "loadbalancer", "haproxy"
                    "neutron-server", "cinder-volume", *(name for name in SERVICES if name != "neutron"))
 _ALWAYS_ON = ("haproxy", "keepalived", "loadbalancer", "mariadb", "memcached", "rabbitmq", "keystone", "etcd",
               "openvswitch", "ovn", "neutron_qos", "neutron_trunk", "neutron_port_forwarding")
-_CEPH_NAMES = {"ceph_glance_user": "glance", "ceph_cinder_user": "cinder", "ceph_nova_user": "nova",
-               "ceph_glance_pool_name": "images", "ceph_cinder_pool_name": "volumes",
-               "ceph_nova_pool_name": "vms"}   # the defaults; other names are reported
+_CEPH_NAMES = {
+    **{f"ceph_{name}_user": ("users", name) for name in ("glance", "cinder", "nova", "gnocchi")},
+    "ceph_cinder_backup_user": ("users", BACKUP_USER), "ceph_cinder_backup_pool_name": ("pools", "backups"),
+    "ceph_glance_pool_name": ("pools", "images"), "ceph_cinder_pool_name": ("pools", "volumes"),
+    "ceph_nova_pool_name": ("pools", "vms"), "ceph_gnocchi_pool_name": ("pools", "metrics")}
 
 
 def find_globals(inventory: Path) -> Path:
@@ -115,7 +118,7 @@ def add_cloud(deployment: Deployment, inventory: Inventory, scopes: Mapping[str,
     """Translate kolla-ansible's variables. ``source`` is the file that should have the VIP."""
     cloud = cloud_of(deployment, scopes)
     for host in deployment.hosts:
-        host.address = scopes[host.name].text("api_interface_address")
+        host.address = scopes[host.name].text("api_interface_address") or host.address
         login_of(host, scopes[host.name])
     _vips(deployment, cloud, source)
     _services(deployment, cloud)
@@ -270,4 +273,4 @@ def _storage(deployment: Deployment, cloud: Variables) -> None:
             deployment.note(Topic.FEATURES, cloud.place("cinder_backup_driver"),
                             f"cinder_backup_driver {shown(driver)}",
                             "write it under volume_backups of layer api")
-    cloud.use(*(name for name, usual in _CEPH_NAMES.items() if cloud.raw(name) == usual))
+    deployment.take_ceph_names(cloud, _CEPH_NAMES)

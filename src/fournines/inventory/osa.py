@@ -71,10 +71,11 @@ def read_osa(path: Path) -> Deployment:
 def _back_ends(deployment: Deployment, cloud: Variables, compute: Variables | None) -> None:
     if compute:
         deployment.hypervisor = compute.text("nova_virt_type")
-        if not (pool := compute.peek().text("nova_libvirt_images_rbd_pool")):
-            deployment.local_disks = True
-        elif pool == "vms":
-            compute.use("nova_libvirt_images_rbd_pool")
+        deployment.local_disks = not compute.peek().text("nova_libvirt_images_rbd_pool")
+        deployment.take_ceph_names(compute, {"nova_libvirt_images_rbd_pool": ("pools", "vms")})
+    deployment.take_ceph_names(cloud, {"glance_rbd_store_pool": ("pools", "images"),
+                                       "glance_ceph_client": ("users", "glance"),
+                                       "cinder_ceph_client": ("users", "cinder")})
     plugin = cloud.text("neutron_plugin_type") if "neutron" in deployment.services else ""
     if plugin not in ("", "ml2.ovn"):
         deployment.note(Topic.FEATURES, cloud.place("neutron_plugin_type"),

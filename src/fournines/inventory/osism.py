@@ -10,6 +10,7 @@ from fournines.inventory import kolla
 from fournines.inventory.ansible import Group, Inventory, read_inventory
 from fournines.inventory.deployment import Deployment, network_of
 from fournines.inventory.notes import Topic
+from fournines.inventory.osism_networks import add_addresses
 from fournines.inventory.reading import inside, read_text
 from fournines.inventory.variables import Variables, defaults
 
@@ -39,15 +40,18 @@ def read_osism(directory: Path) -> Deployment:
                         for name in ("configuration.yml", "secrets.yml") for file in each.glob(name))
     deployment = Deployment("OSISM", inputs=inputs)
     scopes = kolla.add_hosts(deployment, inventory, _ROLES, defaults(kolla.DEFAULTS | _DEFAULTS), extra)
-    kolla.add_cloud(deployment, inventory, scopes, own / "configuration.yml", [own / "files" / "overlays"],
-                    own / "certificates")
-    deployment.skip_placement("", "ceph-control", inventory.members("ceph-control"))
-    for host in (host for host in deployment.hosts if STORAGE in host.roles):
-        host.devices = _devices(deployment, scopes[host.name])
-        host.db_devices = _db_devices(scopes[host.name])
+    storage = [host for host in deployment.hosts if STORAGE in host.roles]
+    for host in storage:
         if network := network_of(scopes[host.name].peek().text("public_network")):
             scopes[host.name].text("public_network")
             deployment.networks["storage"] = network
+    add_addresses(deployment, scopes)
+    kolla.add_cloud(deployment, inventory, scopes, own / "configuration.yml", [own / "files" / "overlays"],
+                    own / "certificates")
+    deployment.skip_placement("", "ceph-control", inventory.members("ceph-control"))
+    for host in storage:
+        host.devices = _devices(deployment, scopes[host.name])
+        host.db_devices = _db_devices(scopes[host.name])
     deployment.time_servers = kolla.cloud_of(deployment, scopes).texts("chrony_servers")
     return deployment
 

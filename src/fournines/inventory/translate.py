@@ -34,6 +34,7 @@ def translate(deployment: Deployment, resolve: Resolver, directory: Path) -> Out
     services = _services(deployment)
     _nodes(outline, deployment, services)
     _layers(outline, deployment, services, directory)
+    _ceph_names(outline, deployment)
     add_addresses(outline, deployment, resolve)
     add_options(outline, deployment, directory)   # before the interfaces, because it has their VLANs
     add_interfaces(outline, deployment)
@@ -162,8 +163,24 @@ def _external_ceph(outline: Outline, deployment: Deployment, services: list[str]
     if "cinder" in services and deployment.volume_backups:
         outline.put((*key, "users", BACKUP_USER), BACKUP_USER)
         users.append(BACKUP_USER)
+    users = [deployment.ceph_names.get(("users", name), (name, ""))[0] for name in users]
     outline.put((*key, "keyrings"), "ceph",
-                todo=f"copy ceph.client.USER.keyring there for {', '.join(users)}")
+                todo=f"copy ceph.client.USER.keyring there for {', '.join(dict.fromkeys(users))}")
+
+
+def _ceph_names(outline: Outline, deployment: Deployment) -> None:
+    """The users and pools of an external Ceph keep their names."""
+    layers = outline.settings["layers"]
+    for (kind, usual), (name, place) in deployment.ceph_names.items():
+        of_backups = usual in (BACKUP_USER, "backups")
+        if "external" not in layers.get("ceph", {}) or (of_backups and "volume_backups" not in layers["api"]):
+            deployment.note(Topic.UNNEEDED, place, f"the name of Ceph's {kind[:-1]} {usual}",
+                            "the new cloud does not use it in an external Ceph")
+        elif usual == "backups":
+            outline.put(("layers", "api", "volume_backups"), {"pool": name})
+            del outline.comments["layers", "api", "volume_backups"]
+        else:
+            outline.put(("layers", "ceph", "external", kind, usual), name, f"from {place}")
 
 
 def _devices(outline: Outline, deployment: Deployment) -> None:
