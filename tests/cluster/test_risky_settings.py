@@ -76,3 +76,19 @@ def test_an_unused_setting_is_refused_on_later_releases(warnings):
     with pytest.raises(ClusterFileError) as refused:
         warnings("messaging: {memory_share: 0.5, memory_limit_mb: 512}", "epoxy")
     assert "no effect with memory_limit_mb" in refused.value.findings[0].summary
+
+
+def test_the_line_break_that_ends_a_fencing_parameter_is_dropped(tmp_path):
+    (tmp_path / "c.yaml").write_text(FILE % ("zed", device("fence_redfish", r'username: "ops\n"'), ""))
+    (entry,) = load(tmp_path / "c.yaml", SPECS).layers["membership"].fencing
+    assert entry.parameters_of("n1")["username"] == "ops"
+
+
+@pytest.mark.parametrize("use_tls", ["true", "'True'"])
+def test_start_tls_is_refused_with_ldaps(warnings, use_tls):
+    layers = ("database: {}, messaging: {}, cache: {}, loadbalancer: {}, api: {services: [keystone], "
+              "ldap_domains: {staff: {urls: [ldap://a, %s://b], users: dc=a, options: {use_tls: %s}}}}")
+    assert "use_tls with" not in str(warnings(layers % ("ldap", use_tls), "2026.1"))
+    with pytest.raises(ClusterFileError) as refused:
+        warnings(layers % ("ldaps", use_tls), "2026.1")
+    assert ["use_tls with an ldaps:// URL" in each.summary for each in refused.value.findings] == [True]

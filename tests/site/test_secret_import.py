@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import base64
 import json
+import re
 
 import pytest
 
@@ -100,3 +101,17 @@ def test_a_wrong_file_stores_nothing(site, run, line, said):
     assert code == 1
     assert said in printed
     assert not site.open().secrets_file.exists()
+
+
+@pytest.mark.parametrize("character", ['"', "\\", "$", ":"])
+def test_a_secret_that_its_file_cannot_hold_is_refused(tmp_path, capsys, character):
+    file, source = tmp_path / "cluster.yaml", tmp_path / "in.yml"
+    assert cli.run(["init", str(file)]) == 0
+    file.write_text(re.sub(r"(?m)^  api:.*\n(?:    .*\n)*", "  api: {services: [keystone], openid_connect: "
+                           "{issuer: 'https://id.example.org', client_id: cloud}}\n", file.read_text()))
+    source.write_text(f"openid.client: 'Hunter2{character}'\n")
+    assert cli.run(["import-secrets", str(file), "--from", str(source)]) == 1
+    printed = capsys.readouterr().err
+    assert "openid.client: character 8" in printed
+    assert "Hunter2" not in printed
+    assert not (tmp_path / ".fournines").exists()

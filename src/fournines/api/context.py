@@ -171,12 +171,12 @@ class Opened:
 
         return compile(self.cluster, self.timers, self.secrets(store), LAYERS, self.joining)
 
-    def blueprint_with_placeholders(self) -> Blueprint:
-        """The blueprint with a placeholder for each secret. It does not touch the secret store."""
+    def blueprint_with_placeholders(self, known: Mapping[str, str] | None = None) -> Blueprint:
+        """The blueprint with a placeholder for each secret not in ``known``. It does not touch the store."""
         from fournines.engine.compile import compile
         from fournines.layers import LAYERS
 
-        secrets = {need.name: _placeholder(need) for need in self._exchange().secrets}
+        secrets = {need.name: _placeholder(need) for need in self._exchange().secrets} | dict(known or {})
         return compile(self.cluster, self.timers, secrets, LAYERS, self.joining)
 
     @property

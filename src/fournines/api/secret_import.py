@@ -16,7 +16,7 @@ from fournines.cluster.wording import proposal
 from fournines.engine.compile import exchange
 from fournines.engine.journal import last_run
 from fournines.engine.lock import only_one
-from fournines.errors import Refused, SecretsError
+from fournines.errors import Refused, SecretsError, Unwritable
 from fournines.layers import LAYERS
 from fournines.limits import YAML_BYTES, read_limited, read_text
 
@@ -82,6 +82,7 @@ def import_secrets(opened: Opened, source: Path, *, replace: bool = False, dry_r
         except Wrong as wrong:
             raise SecretsError(f"{source}:{document.keys[key,][0]}: {key} {wrong.what}",
                                hint=wrong.instead) from None
+    _refuse_unwritable(opened, source, {name: value for name, (_, value) in values.items()})
     with only_one(opened.state, f"import of secrets for {opened.cluster.name}"):
         store = opened.store()
         changes = {name: {None: NEW, value: SAME}.get(store.get(name), REPLACED)
@@ -174,6 +175,14 @@ def _fernet_keys(written: Data, directory: Path) -> str:
         raise
     except ValueError:
         raise Wrong("is not two or more Fernet keys", remedy) from None
+
+
+def _refuse_unwritable(opened: Opened, source: Path, values: Mapping[str, str]) -> None:
+    """Build the nodes' files with the values, because each format has its own forbidden characters."""
+    try:
+        opened.blueprint_with_placeholders(values)
+    except Unwritable as problem:
+        raise SecretsError(f"{source}: {problem.message}", hint=problem.hint) from None
 
 
 def _refuse_replacing(opened: Opened, names: list[str], replace: bool) -> None:

@@ -42,7 +42,7 @@ _REPLACED_BY = {("host", "time_pool"): "time_servers", ("messaging", "memory_sha
 
 def usage_errors(cluster: Cluster) -> list[Problem]:
     """The problems for which the file is refused."""
-    return [*_unused_fqdns(cluster), *firewall_errors(cluster),
+    return [*_unused_fqdns(cluster), *firewall_errors(cluster), *_start_tls_on_ldaps(cluster),
             *(_mistakes(cluster) if cluster.release != _LENIENT_RELEASE else ())]
 
 
@@ -70,6 +70,15 @@ def _mistakes(cluster: Cluster) -> Iterator[Problem]:
         yield from _exposed_backends(cluster)
         yield from _unused_public_vip(cluster)
         yield from _ignored_vip_settings(cluster)
+
+
+def _start_tls_on_ldaps(cluster: Cluster) -> Iterator[Problem]:
+    for name, domain in cluster.specs.api.ldap_domains.items():
+        if str(domain.options.get("use_tls")).lower() in ("true", "yes", "on", "1") and any(
+                url.startswith("ldaps:") for url in domain.urls):
+            yield Problem(("layers", "api", "ldap_domains", name, "options", "use_tls"),
+                          f"domain {name} has use_tls with an ldaps:// URL, so Keystone refuses every login",
+                          "remove use_tls, or write ldap:// URLs for StartTLS")
 
 
 def _hidden_brick(cluster: Cluster) -> Iterator[Problem]:

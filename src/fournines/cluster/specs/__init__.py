@@ -38,6 +38,8 @@ class FenceDevice(Protocol):
 
 
 class LdapDomain(Protocol):
+    urls: tuple[str, ...]
+    options: Mapping[str, object]
     is_encrypted: bool
 
 

@@ -77,7 +77,8 @@ class FencingDevice:
         ``ssl_secure``; without either, some agents would not use TLS at all."""
         own: dict[str, Scalar] = {}
         for name, value in (*self.parameters.items(), *self.nodes.get(node, {}).items()):
-            own["ssl_insecure" if name == "ssl-insecure" else name] = value
+            own["ssl_insecure" if name == "ssl-insecure" else name] = (
+                value.rstrip("\r\n") if isinstance(value, str) else value)   # a YAML block ends with one
         if str(own.get("ssl_insecure")).lower() in _OFF:
             del own["ssl_insecure"]
             own["ssl_secure"] = True
