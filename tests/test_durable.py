@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from fournines.durable import make_private_directory, write_durably
+from fournines.durable import make_private_directory, write_durably, write_output
 
 
 def test_new_file_has_the_content_and_the_mode_whatever_the_umask(tmp_path: Path) -> None:
@@ -83,3 +83,17 @@ def test_devices_and_pipes_are_written_in_place(tmp_path: Path) -> None:
     null = Path("/dev/null")
     write_durably(null, b"gone")
     assert null.is_char_device()
+
+
+def test_an_output_follows_links_and_the_umask_and_keeps_its_mode(tmp_path: Path) -> None:
+    target, link = tmp_path / "report", tmp_path / "link"
+    link.symlink_to(target)
+    before = os.umask(0o027)
+    try:
+        write_output(link, b"first")
+    finally:
+        os.umask(before)
+    assert target.stat().st_mode & 0o777 == 0o640
+    target.chmod(0o604)
+    write_output(link, b"second")
+    assert (link.is_symlink(), target.read_bytes(), target.stat().st_mode & 0o777) == (True, b"second", 0o604)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from fournines.durable import write_durably
+from fournines.durable import write_output
 from fournines.errors import FourninesError
 
 if TYPE_CHECKING:
@@ -43,10 +43,8 @@ def leave_series_report(series: Series) -> SeriesView:
 
 def write_text(path: Path, text: str) -> None:
     """Write a report file atomically."""
-    from fournines.drills.store.writer import READABLE
-
     try:
-        write_durably(path, text.encode(), READABLE)
+        write_output(path, text.encode())
     except OSError as problem:
         raise FourninesError(f"{path} cannot be written: {problem.strerror}",
                              hint="choose a file in an existing, writable directory") from problem

@@ -13,6 +13,7 @@ import typer
 from fournines.api.auditing import cluster_files, collect_cloud, read_baseline, without_gc
 from fournines.api.connection import Via
 from fournines.api.context import open_cluster
+from fournines.api.reporting import write_text
 from fournines.cli.options import Json, SshConfig, ViaOption
 from fournines.errors import FourninesError
 from fournines.findings import Severity
@@ -110,11 +111,11 @@ def audit(
     if sarif is not None:
         from fournines.report.audit.sarif import sarif_of
 
-        _write(sarif, json.dumps(sarif_of(found), indent=1) + "\n")
+        write_text(sarif, json.dumps(sarif_of(found), indent=1) + "\n")
     if junit is not None:
         from fournines.report.audit.junit import audit_junit
 
-        _write(junit, audit_junit(found, fail_on))
+        write_text(junit, audit_junit(found, fail_on))
     if fix:
         _corrections(cloud, found, paths or (), live, as_json)
     elif as_json:
@@ -183,7 +184,7 @@ def _weak_points(paths: Sequence[Path], as_json: bool, drawn: Path | None) -> in
     cluster = open_cluster(paths[0]).cluster
     found = weak_points(cluster)
     if drawn is not None:
-        _write(drawn, picture(cluster.name, found))
+        write_text(drawn, picture(cluster.name, found))
     if as_json:
         print(json.dumps(found.as_data(), indent=1))
     else:
@@ -201,11 +202,3 @@ def _explain(name: str) -> None:
     if rule is None:
         raise FourninesError(f"there is no rule {name}", hint=f"the rules are: {', '.join(sorted(RULES))}")
     show_rule(screen(), rule)
-
-
-def _write(path: Path, text: str) -> None:
-    try:
-        path.write_text(text, encoding="utf-8")
-    except OSError as problem:
-        raise FourninesError(f"{path}: {problem.strerror}",
-                             hint="choose a file that can be written") from problem

@@ -22,7 +22,6 @@ from fournines.findings import Finding, Severity
 
 if TYPE_CHECKING:
     from fournines.api.checking.advisories import Advisories
-    from fournines.engine.compile import Blueprint
 
 OSV_URL = "https://api.osv.dev"
 
@@ -101,7 +100,8 @@ def render(
 ) -> int:
     """Print the files that each node would get, or with `--explain` the derived timers.
 
-    No secret is created or shown: each is replaced by a placeholder.
+    No secret is created or shown: each is replaced by a placeholder. `--out` refuses a directory with files
+    of an earlier run that the nodes would no longer get.
 
     Examples: `fournines render cluster.yaml --out rendered/` ·
     `fournines render cluster.yaml --node ctl1` · `fournines render cluster.yaml --explain`
@@ -116,7 +116,9 @@ def render(
         raise ClusterFileError(checking.with_lines(opened.file, problem.findings)) from None
     nodes = _chosen(blueprint.nodes, node)
     if out is not None:
-        _write(blueprint, nodes, out)
+        from fournines.api.rendering import write_files
+
+        print(f"{write_files(blueprint, node, out)} files in {out}")
     elif as_json:
         print(json.dumps({name: {item.path: item.content.decode(errors="replace")
                                  for item in blueprint.files[name]} for name in nodes}, indent=1))
@@ -261,18 +263,3 @@ def _chosen(nodes: Iterable[str], name: str) -> tuple[str, ...]:
     if name and name not in names:
         raise FourninesError(f"the cluster has no node {name}", hint=f"it has: {name_list(names)}")
     return (name,) if name else names
-
-
-def _write(blueprint: Blueprint, nodes: Iterable[str], out: Path) -> None:
-    count = 0
-    for node in nodes:
-        for item in blueprint.files[node]:
-            path = out / node / item.path.lstrip("/")
-            try:
-                path.parent.mkdir(parents=True, exist_ok=True)
-                path.write_bytes(item.content)
-            except OSError as problem:
-                raise FourninesError(f"{path}: {problem.strerror}",
-                                     hint="choose a writable directory") from problem
-            count += 1
-    print(f"{count} files in {out}")
