@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from fournines.audit import archives
+from fournines.audit import archives, budget
 from fournines.audit.collect import collect
 from fournines.audit.evaluate import evaluate
 from fournines.audit.formats import PATTERN
@@ -94,9 +94,9 @@ def test_a_truncated_or_oversized_archive_is_reported(
     path = packed(tmp_path / "a.tar.gz",
                   {"etc/haproxy/haproxy.cfg": CFG, "etc/corosync/corosync.conf": "x" * 99})
     whole = path.read_bytes()
-    monkeypatch.setattr(archives, "LARGEST_BYTES", 98)
-    assert [unread.why for unread in collect([path]).unread] == ["it is too large to be configuration"]
-    monkeypatch.setattr(archives, "MOST_MEMBERS", 1)
+    monkeypatch.setattr(budget, "AUDIT_FILE_BYTES", 98)
+    assert [unread.why for unread in collect([path]).unread] == ["it is too large: the limit is 98 bytes"]
+    monkeypatch.setattr(archives, "ARCHIVE_MEMBERS", 1)
     assert "not read to its end" in collect([path]).unread[0].why
     monkeypatch.undo()
     for length in range(0, len(whole) // 2, 7):

@@ -78,7 +78,7 @@ def test_special_and_oversized_files_are_reported_and_not_read(
     etc = tmp_path / "etc"
     write(etc / "haproxy" / "haproxy.cfg", "x" * 11)
     os.mkfifo(etc / "haproxy" / "pipe.cfg")
-    monkeypatch.setattr(collecting, "LARGEST_BYTES", 10)
+    monkeypatch.setattr(collecting, "AUDIT_FILE_BYTES", 10)
     cloud = collect([tmp_path])
     assert not cloud.files
     assert len(cloud.unread) == 2

@@ -137,7 +137,7 @@ def test_a_published_authkey_is_found_by_the_digest_of_its_bytes(read, monkeypat
     assert [file.text for file in cloud.files] == [None, None]
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig"])
 @pytest.mark.parametrize(("text", "kind"), [
     (UNCHECKED, "haproxy"), (UNCHECKED.replace("\n", "\r\n"), "haproxy"), (TOTEM, "corosync"),
     (UNFENCED, "cib"), (SPLIT, "my-cnf"), ("node 1: n1\n", "crm"), ("vrrp_instance a {\n}\n", "keepalived"),

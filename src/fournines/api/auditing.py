@@ -15,6 +15,7 @@ from fournines.api.connection import Via, leave, transports_of, transports_of_ho
 from fournines.api.context import Opened, open_cluster
 from fournines.errors import FourninesError
 from fournines.findings import Place
+from fournines.limits import STORED_BYTES, read_limited
 
 if TYPE_CHECKING:
     from fournines.audit.cloud import Accepted, Cloud, File, Goal
@@ -51,12 +52,11 @@ def audit(*paths: str | Path, hosts: Sequence[str] = (), live: bool = False, sud
 def read_baseline(path: str | Path | None) -> Counter[str]:
     """Count the fingerprints in a baseline file. Without a file there are none."""
     from fournines.audit.baseline import WRITE_ONE, parse_baseline
-    from fournines.audit.formats import decoded
 
     if path is None:
         return Counter()
     try:
-        return parse_baseline(decoded(Path(path).read_bytes()), str(path))
+        return parse_baseline(read_limited(Path(path), STORED_BYTES), str(path))
     except OSError as problem:
         raise FourninesError(f"{path}: {problem.strerror}", hint=WRITE_ONE) from None
 

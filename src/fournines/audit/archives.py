@@ -15,24 +15,31 @@ from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass, field, replace
 from pathlib import Path, PurePosixPath
 
+from fournines.audit.budget import Budget, beyond_total, oversized
 from fournines.audit.cloud import Cloud, File, Unread
 from fournines.audit.formats import by_name, kind_of, read
 from fournines.audit.layouts import SYSTEM, is_machine, is_read, node_name, split
-
-LARGEST_BYTES = 64 * 1024 * 1024
-MOST_MEMBERS = 500_000
-MOST_KEPT_BYTES = 512 * 1024 * 1024
-MOST_BYTES = 16 * 1024**3
-"""An archive that unpacks to more than this is not read to its end, and that is reported."""
+from fournines.limits import ARCHIVE_BYTES, ARCHIVE_HEADER_BYTES, ARCHIVE_MEMBERS, AUDIT_BYTES, size
 
 _SUFFIXES = (".tar", ".tar.gz", ".tgz", ".tar.bz2", ".tbz", ".tbz2", ".tar.xz", ".txz")
 _SCRIPTS = (".sh", ".bash", ".sql")
 _MOST_LINKS = 40
+_HEADERS = (tarfile.GNUTYPE_LONGNAME, tarfile.GNUTYPE_LONGLINK, tarfile.XHDTYPE, tarfile.XGLTYPE,
+            tarfile.SOLARIS_XHDTYPE)
 
 
 def is_archive(path: Path) -> bool:
     """Whether a file is read as an archive, by its name."""
     return path.name.lower().endswith(_SUFFIXES)
+
+
+class _Member(tarfile.TarInfo):
+    """tarfile reads a long name or a pax header into memory, whatever size it claims."""
+
+    def _proc_member(self, archive: tarfile.TarFile) -> object:   # its entry point for subclasses
+        if self.type in _HEADERS and self.size > ARCHIVE_HEADER_BYTES:
+            raise ValueError(f"a member's header is larger than {size(ARCHIVE_HEADER_BYTES)}")
+        return super()._proc_member(archive)  # type: ignore[misc]
 
 
 @dataclass
@@ -49,17 +56,19 @@ class _Kept:
 
 def read_archive(path: Path) -> tuple[list[File], list[Unread]]:
     """The audited files in an archive, and what could not be read."""
-    found = scan_archive(path)
+    found = scan_archive(path, Budget())
     return list(found.files), list(found.unread)
 
 
-def scan_archive(path: Path, unique: Callable[[str, str], str] = lambda name, folder: name) -> Cloud:
+def scan_archive(path: Path, budget: Budget,
+                 unique: Callable[[str, str], str] = lambda name, folder: name) -> Cloud:
     """Read an archive. ``unique`` turns (a node's name, its folder) into a name that no other node has."""
     kept = _Kept()
     try:
-        with tarfile.open(path, "r|*") as archive:
+        with tarfile.open(path, "r|*", tarinfo=_Member) as archive:
             _gather(archive, str(path), kept, "")
-    except (tarfile.TarError, zlib.error, lzma.LZMAError, EOFError, OSError, ValueError) as problem:
+    except (tarfile.TarError, zlib.error, lzma.LZMAError, EOFError, OSError, ValueError,
+            RecursionError) as problem:
         kept.unread.append(Unread(str(path), f"the tar archive is damaged: {problem}", "copy it again"))
     places = {member: place for member in (*kept.contents, *kept.links) for place in _places(member)}
     unused = _not_nodes(places.values())
@@ -67,6 +76,9 @@ def scan_archive(path: Path, unique: Callable[[str, str], str] = lambda name, fo
     files: list[File] = []
     for member, (folder, name) in places.items():
         content = b"" if by_name(name) else _content(member, kept)
+        if content and folder not in unused and (refusal := budget.refusal(f"{path}:{member}", content)):
+            kept.unread.append(refusal)
+            continue
         file = None if content is None or folder in unused else read(
             unique(_node(folder, path), folder), name, f"{path}:{member}", content)
         if file is None:
@@ -93,9 +105,9 @@ def _gather(archive: tarfile.TarFile, shown: str, kept: _Kept, prefix: str) -> N
     """Keep the wanted members. ``prefix`` is the folder that stands for an archive inside the archive."""
     for member in archive:
         kept.members += 1
-        if kept.members > MOST_MEMBERS or archive.offset > MOST_BYTES:
-            kept.unread.append(Unread(shown, f"it has more than {MOST_MEMBERS} members or "
-                                             f"{MOST_BYTES // 1024**3} GB, and was not read to its end",
+        if kept.members > ARCHIVE_MEMBERS or archive.offset > ARCHIVE_BYTES:
+            kept.unread.append(Unread(shown, f"it has more than {ARCHIVE_MEMBERS:,} members or "
+                                             f"{size(ARCHIVE_BYTES)}, and was not read to its end",
                                       "unpack it and audit the directory"))
             return
         name = prefix + posixpath.normpath("/" + member.name).lstrip("/")
@@ -104,14 +116,15 @@ def _gather(archive: tarfile.TarFile, shown: str, kept: _Kept, prefix: str) -> N
             target = prefix + member.linkname if member.islnk() else _target(name, member.linkname)
             kept.links[name] = posixpath.normpath("/" + target).lstrip("/")
         elif member.isfile() and desired:
-            if member.size > LARGEST_BYTES or kept.bytes + member.size > MOST_KEPT_BYTES:
-                kept.unread.append(Unread(f"{shown}:{name}", "it is too large to be configuration",
-                                          "check that the file has the right name"))
+            if refusal := oversized(f"{shown}:{name}", member.size):
+                kept.unread.append(refusal)
+            elif kept.bytes + member.size > AUDIT_BYTES:
+                kept.unread.append(beyond_total(f"{shown}:{name}"))
             elif (source := archive.extractfile(member)) is not None:
                 kept.contents[name] = source.read()
                 kept.bytes += member.size
         elif member.isfile() and not prefix and is_archive(Path(name)) and not split(name)[1]:
-            with tarfile.open(fileobj=archive.extractfile(member), mode="r|*") as inner:
+            with tarfile.open(fileobj=archive.extractfile(member), mode="r|*", tarinfo=_Member) as inner:
                 _gather(inner, shown, kept, f"{name}/")
         elif member.isfile():
             kept.others.append(name)

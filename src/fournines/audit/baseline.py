@@ -13,10 +13,10 @@ IN_BASELINE = "it is in the baseline"
 WRITE_ONE = "write one with: fournines audit PATH --json > baseline.json"
 
 
-def parse_baseline(text: str, name: str) -> Counter[str]:
+def parse_baseline(content: bytes, name: str) -> Counter[str]:
     """Count the fingerprints in the ``--json`` output of an audit. ``name`` is the file, for errors."""
     try:
-        items = json.loads(text)
+        items = json.loads(content)
     except (ValueError, RecursionError):
         items = None
     if not isinstance(items, list) or not all(

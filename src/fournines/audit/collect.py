@@ -14,6 +14,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
 
 from fournines.audit.archives import is_archive, scan_archive
+from fournines.audit.budget import Budget
 from fournines.audit.cloud import Cloud, Enabled, File, Unread
 from fournines.audit.commands import COMMANDS
 from fournines.audit.formats import SERVICES, by_name, decoded, kind_of, project_of, read
@@ -21,9 +22,7 @@ from fournines.audit.layouts import BESIDE_ETC, GENERATED, MACHINES, SINGLE_FILE
 from fournines.audit.loose import assigned
 from fournines.audit.recognise import is_recognisable, kind_in, resembles
 from fournines.audit.skipping import without_unused
-
-LARGEST_BYTES = 64 * 1024 * 1024
-"""A larger file is not configuration, and is reported as unread."""
+from fournines.limits import AUDIT_FILE_BYTES, read_limited
 
 _DEEPEST = 20
 _MOST_LINKS = 40
@@ -48,6 +47,7 @@ class _Collector:
         self._done: set[str] = set()
         self._declared: set[str] = set()
         self._roots_by_name: dict[str, str] = {}
+        self._budget = Budget()
 
     def cloud(self) -> Cloud:
         cloud = Cloud((*self._files, *assigned(self._loose)), tuple(dict.fromkeys(self._unread)),
@@ -99,7 +99,8 @@ class _Collector:
         if os.path.abspath(path) in self._done:
             return
         self._done.add(os.path.abspath(path))
-        found = scan_archive(path, lambda name, folder: self._unique_name(name, f"{path}:{folder}"))
+        found = scan_archive(path, self._budget,
+                             lambda name, folder: self._unique_name(name, f"{path}:{folder}"))
         self._files += found.files
         self._unread += found.unread
         self._other |= {shown: shown for shown in found.other_files}
@@ -208,6 +209,10 @@ class _Collector:
                                        "put the file itself there, or remove the entry"))
             return
         kind = declared or (_recognised(kind, decoded(content)) if by_content else kind)
+        if kind and (refusal := self._budget.refusal(str(path), content)):
+            self._done.add(key)
+            self._unread.append(refusal)
+            return
         mode = stat.S_IMODE(status.st_mode) if root is not None and _is_live(root) else None
         file = read(node, _service_path(name) if kind == "oslo" else name, str(path), content, mode, kind)
         if file is None:
@@ -266,13 +271,11 @@ def _matching(root: Path, glob: str) -> list[Path]:
 
 
 def _content(path: Path) -> tuple[os.stat_result, bytes]:
-    """A file's status and bytes. Raises ValueError if it is not a regular file or is too large."""
+    """A file's status and bytes. Raises ValueError if it is not a regular file, or OSError."""
     status = path.stat()
     if not stat.S_ISREG(status.st_mode):
         raise ValueError("it is not a regular file")
-    if status.st_size > LARGEST_BYTES:
-        raise ValueError(f"it is larger than {LARGEST_BYTES // 1024**2} MB")
-    return status, path.read_bytes()
+    return status, read_limited(path, AUDIT_FILE_BYTES)
 
 
 def _followed(path: Path, root: Path) -> Path:

@@ -212,9 +212,8 @@ def by_name(path: str) -> bool:
 
 
 def decoded(content: bytes) -> str:
-    """The text of a file: UTF-16 if it starts with that byte order mark, else UTF-8."""
-    wide = content[:2] in (b"\xff\xfe", b"\xfe\xff")
-    return content.decode("utf-16" if wide else "utf-8-sig", errors="replace")
+    """The text of a file. Comments are often not UTF-8, and the programs accept that."""
+    return content.decode("utf-8-sig", errors="replace")
 
 
 def read(node: str, path: str, shown: str, content: bytes, mode: int | None = None,
@@ -227,6 +226,8 @@ def read(node: str, path: str, shown: str, content: bytes, mode: int | None = No
     text = decoded(content)
     if kind not in _BY_PATH_ALONE and re.fullmatch(r"SECRET-[\w.-]+", text):
         text = ""   # what ``fournines render`` writes in place of a secret file
+    if kind not in _BY_PATH_ALONE:
+        problems += _wrong_text(text, kind)
     reader = _FORMATS[kind][1]
     document = secret_file.of_bytes(content) if kind == "authkey" else reader(text, problems.append)
     if kind in _BY_PATH_ALONE:   # their text is not kept
@@ -238,6 +239,17 @@ def read(node: str, path: str, shown: str, content: bytes, mode: int | None = No
 
 _CONTENT = re.compile(r"^[^\S\n]*(?:[^\s#;%!]|!include)", re.MULTILINE)
 _MOST_PROBLEMS = 100
+_LONE_CR = re.compile(r"\r[^\r\n]")
+_ANY_LINE_END = ("cib", "crm-mon", "drbd-status", "rabbitmq-definitions", "proxysql-yaml")   # XML, JSON, YAML
+
+
+def _wrong_text(text: str, kind: str) -> Iterator[Unparsable]:
+    """In such a file a parser may find nothing, such as one long comment, and have no complaint."""
+    if "\0" in text:
+        yield Unparsable(kind, text.count("\n", 0, text.index("\0")) + 1,
+                         "there is a NUL byte, as in UTF-16 or a damaged file; save it as UTF-8")
+    elif kind not in _ANY_LINE_END and len(_LONE_CR.findall(text)) > text.count("\n"):
+        yield Unparsable(kind, 1, "the lines end with CR alone; save it with LF")
 
 
 def _first(problems: list[Unparsable]) -> tuple[Unparsable, ...]:

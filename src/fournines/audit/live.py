@@ -12,6 +12,7 @@ import base64
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 
+from fournines.audit.budget import Budget
 from fournines.audit.cloud import Cloud, File, Unread
 from fournines.audit.commands import COMMANDS, Command
 from fournines.audit.formats import PATTERN, by_name, read
@@ -86,9 +87,13 @@ def _files(node: str, reply: Reply) -> tuple[list[File], list[Unread]]:
     files, refused = reply.get("files"), reply.get("unread")
     found: list[File] = []
     unread: list[Unread] = []
+    budget = Budget()
     for path, item in files.items() if isinstance(files, dict) else ():
         if isinstance(item, dict):
             content, mode = base64.b64decode(str(item.get("content", ""))), item.get("mode")
+            if refusal := budget.refusal(f"{node}:{path}", content):
+                unread.append(refusal)
+                continue
             file = read(node, path, f"{node}:{path}", content, mode if isinstance(mode, int) else None)
             found += [file] if file is not None else []
     for path, why in refused.items() if isinstance(refused, dict) else ():
