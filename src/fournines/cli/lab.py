@@ -19,6 +19,7 @@ from fournines.api.connection import Via
 from fournines.api.context import Opened, labs_of, open_cluster
 from fournines.cli.options import ClusterOption, Json, JsonEvents, MaybeFile, Verbose
 from fournines.errors import FourninesError, LabUnavailable
+from fournines.limits import TEXT_BYTES, read_limited
 
 if TYPE_CHECKING:
     from fournines.lab.drivers.driver import Machine
@@ -247,7 +248,11 @@ def tempest(
 
     if test_list and not test_list.is_file():
         raise typer.BadParameter(f"there is no file {test_list}", param_hint="--list")
-    tests = listed_tests(test_list.read_text(encoding="utf-8-sig", errors="replace")) if test_list else ()
+    try:
+        listed = read_limited(test_list, TEXT_BYTES) if test_list else b""
+    except OSError as problem:
+        raise typer.BadParameter(f"{test_list}: {problem.strerror}", param_hint="--list") from None
+    tests = listed_tests(listed.decode("utf-8-sig", errors="replace"))
     if test_list and (regex or everything or not tests):
         raise typer.BadParameter("it cannot be combined with --regex or --all" if tests else
                                  f"{test_list} names no test", param_hint="--list")

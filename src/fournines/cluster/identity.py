@@ -5,6 +5,8 @@ This is the only module that uses pyrage.
 
 from __future__ import annotations
 
+import io
+import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
@@ -14,8 +16,10 @@ import pyrage  # type: ignore[import-untyped]
 
 from fournines.durable import make_private_directory, write_durably
 from fournines.errors import SecretsError
+from fournines.limits import AGE_HEADER_BYTES, TEXT_BYTES, read_limited, size
 
 VARIABLE = "FOURNINES_IDENTITY"
+_HEADER_END = re.compile(rb"\n--- [A-Za-z0-9+/]{43}\n")
 
 
 class WrongIdentity(Exception):
@@ -41,6 +45,16 @@ def identity_file(environment: Mapping[str, str], home: Path) -> IdentityFile:
     if named:
         return IdentityFile(Path(named), may_create=False)
     return IdentityFile(home / ".config" / "fournines" / "identity.txt")
+
+
+class _Rejoined:
+    """A stream whose first bytes have been read already. It may be a pipe, which cannot seek."""
+
+    def __init__(self, head: bytes, rest: IO[bytes]) -> None:
+        self._head, self._rest = io.BytesIO(head), rest
+
+    def read(self, count: int) -> bytes:
+        return self._head.read(count) or self._rest.read(count)
 
 
 class Identity:
@@ -76,8 +90,11 @@ class Identity:
 
     def decrypt_stream(self, sealed: IO[bytes], plain: IO[bytes]) -> None:
         """Like ``decrypt``, in constant memory. It writes only blocks that it has authenticated."""
+        head = sealed.read(AGE_HEADER_BYTES)
+        if len(head) == AGE_HEADER_BYTES and not _HEADER_END.search(head):   # age would read on in memory
+            raise Damaged(f"there is no header of age in its first {size(AGE_HEADER_BYTES)}")
         try:
-            pyrage.decrypt_io(sealed, plain, [self._pair])
+            pyrage.decrypt_io(_Rejoined(head, sealed), plain, [self._pair])
         except pyrage.DecryptError as error:
             raise (WrongIdentity if "No matching keys" in str(error) else Damaged)(str(error)) from error
         except OSError as error:
@@ -92,7 +109,7 @@ def read_identity(path: Path) -> Identity:
     Raises ``SecretsError``. The message never contains the identity."""
     try:
         mode = path.stat().st_mode & 0o777
-        text = path.read_text(encoding="utf-8", errors="replace")
+        text = read_limited(path, TEXT_BYTES).decode(errors="replace")
     except OSError as error:
         raise SecretsError(f"the identity {path} cannot be read: {error.strerror}",
                            hint=f"name your identity file in ${VARIABLE}, or restore it") from error

@@ -39,6 +39,7 @@ from fournines.cluster.rotation import Rotation
 from fournines.cluster.tls import pem
 from fournines.durable import make_private_directory, write_durably
 from fournines.errors import SecretsError
+from fournines.limits import STORED_BYTES, read_limited, read_text
 
 _LETTERS = string.ascii_letters + string.digits   # safe unquoted in every configuration format and URL
 _VERSION = 1
@@ -270,7 +271,7 @@ def given_by_files(directory: Path, needs: Iterable[SecretNeed]) -> dict[str, st
             continue
         path, hint = directory / need.file, "put the file there, or correct the path in the cluster file"
         try:
-            found[need.name] = path.read_text(encoding="utf-8")
+            found[need.name] = read_text(path)
         except (OSError, ValueError) as error:
             reason = getattr(error, "strerror", None) or "it is not a text file"
             raise SecretsError(f"cannot read {path}: {reason}", hint=hint) from None
@@ -315,7 +316,7 @@ def _is_there(path: Path) -> bool:
 
 def _read(path: Path, identity: Identity) -> Contents:
     try:
-        return decrypt_contents(path.read_bytes(), identity, path)
+        return decrypt_contents(read_limited(path, STORED_BYTES), identity, path)
     except OSError as error:
         raise SecretsError(f"the secrets {path} cannot be read: {error.strerror}",
                            hint="make the file readable to you") from error
@@ -337,7 +338,7 @@ def decrypt_contents(sealed: bytes, identity: Identity, path: Path) -> Contents:
     except WrongIdentity:
         raise SecretsError(f"{path} was encrypted for another identity",
                            hint=f"name the one it was made with in ${VARIABLE}") from None
-    except (Damaged, ValueError, KeyError, TypeError, AttributeError):
+    except (Damaged, ValueError, KeyError, TypeError, AttributeError, RecursionError):
         raise SecretsError(f"{path} is damaged: it cannot be decrypted",   # the cause would quote the content
                            hint="restore the file from a backup; it has not been touched") from None
 

@@ -20,6 +20,7 @@ from fournines.engine.events import (
     Event,
 )
 from fournines.errors import FourninesError
+from fournines.limits import read_lines
 
 _SHOWN = 5
 _FLAGS = os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_APPEND | os.O_CLOEXEC
@@ -87,13 +88,17 @@ def last_run(state: Path) -> LastRun | None:
 
 
 def _entries(path: Path) -> Iterator[Mapping[str, object]]:
-    for line in path.read_text(encoding="utf-8", errors="replace").splitlines():
-        try:
-            entry = json.loads(line)
-        except ValueError:   # a partial line from a power cut
-            continue
-        if isinstance(entry, dict):
-            yield entry
+    try:
+        for line in read_lines(path):
+            try:
+                entry = json.loads(line.decode(errors="replace"))
+            except (ValueError, RecursionError):   # a partial line from a power cut
+                continue
+            if isinstance(entry, dict):
+                yield entry
+    except OSError as problem:
+        raise FourninesError(f"the journal {path} cannot be read: {problem.strerror}",
+                             hint="make it readable, or move it away if it is damaged") from None
 
 
 def _last_run(entries: list[Mapping[str, object]]) -> LastRun:

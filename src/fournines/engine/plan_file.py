@@ -11,6 +11,7 @@ from pathlib import Path
 from fournines.durable import write_durably
 from fournines.engine.plan import Plan
 from fournines.errors import FourninesError, PlanStale, Refused
+from fournines.limits import STORED_BYTES, read_limited
 
 FORMAT = 1
 _SHOWN = 5
@@ -50,7 +51,7 @@ def load(path: Path) -> SavedPlan:
     from pydantic import TypeAdapter, ValidationError  # only a saved plan needs it
 
     try:
-        data = json.loads(path.read_bytes(), object_pairs_hook=_with_both_keys)
+        data = json.loads(read_limited(path, STORED_BYTES), object_pairs_hook=_with_both_keys)
         if not isinstance(data, dict) or data.pop("format", None) != FORMAT:
             raise ValueError(f"not a plan of format {FORMAT}")
         cluster_file = Path(str(data.pop("cluster_file", "")))
@@ -58,7 +59,7 @@ def load(path: Path) -> SavedPlan:
     except OSError as problem:
         raise FourninesError(f"{path}: {problem.strerror}",
                              hint=f"save one with: fournines plan --out {path}") from problem
-    except (ValueError, ValidationError) as problem:
+    except (ValueError, ValidationError, RecursionError) as problem:
         raise FourninesError(f"{path}: not a plan saved by this version",
                              hint=f"save it again with: fournines plan --out {path}") from problem
 

@@ -24,8 +24,8 @@ from fournines.cluster.tls import pem
 from fournines.cluster.tls.settings import WARNING_DAYS, CertificateFiles
 from fournines.cluster.topology import PUBLIC, Cluster
 from fournines.findings import Finding, Severity
+from fournines.limits import read_text
 
-_MOST_BYTES = 1 << 20
 _MOST_CHAIN_BYTES = 15000   # a renewal goes through HAProxy's runtime API, whose buffer has 16 KiB
 _LEAST_RSA_BITS = 2048
 _MALFORMED = (ValueError, x509.InvalidVersion, x509.DuplicateExtension, x509.UnsupportedGeneralNameType,
@@ -96,13 +96,11 @@ def _lacking_in_ca(issuer: x509.Certificate) -> list[str]:
 
 def _read(directory: Path, setting: str, path: str) -> str:
     try:
-        with (directory / path).open(encoding="utf-8") as file:
-            text = file.read(_MOST_BYTES)
+        return read_text(directory / path)
     except (OSError, ValueError) as error:
         reason = getattr(error, "strerror", None) or "it is not PEM text"
         raise _Unusable(setting, f"cannot read {path}: {reason}",
                         "give the path of a PEM file, relative to the cluster file") from None
-    return text
 
 
 def _certificates(directory: Path, setting: str, path: str) -> list[x509.Certificate]:

@@ -25,6 +25,7 @@ from typing import TypeAlias
 from fournines.drills.clients.operation_table import OperationTable
 from fournines.drills.model.jobs import Job
 from fournines.drills.model.operation import History, ImageState, Operation, Outcome, Pooled, StoredImage
+from fournines.limits import read_lines
 
 Event: TypeAlias = Mapping[str, object]
 MOST_IN_MEMORY = 100_000   # operations
@@ -78,9 +79,8 @@ class HistoryWriter:
 
 
 def read(path: Path) -> History:
-    """The history in a file. Raises ValueError if a complete line is not an event."""
-    with path.open("rb") as lines:
-        return from_events(_events(lines))
+    """The history in a file. Raises ValueError if a complete line is not an event, or OSError."""
+    return from_events(_events(read_lines(path)))
 
 
 def _events(lines: Iterable[bytes]) -> Iterator[Event]:
@@ -89,7 +89,7 @@ def _events(lines: Iterable[bytes]) -> Iterator[Event]:
             return   # its writer was killed
         try:
             event = json.loads(line)
-        except ValueError:
+        except (ValueError, RecursionError):
             raise ValueError(f"line {number} of the history is not JSON") from None
         if not isinstance(event, dict):
             raise ValueError(f"line {number} of the history is not an event")

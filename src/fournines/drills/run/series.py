@@ -15,6 +15,7 @@ from fournines.drills.model.verdict import Verdict, merge, truth_of, word
 from fournines.drills.run.retarget import name_of, target_of
 from fournines.drills.store.writer import RunFolder
 from fournines.errors import DrillError
+from fournines.limits import STORED_BYTES, read_limited
 
 SERIES = "series.json"
 
@@ -127,14 +128,14 @@ def is_series(path: Path) -> bool:
 def read_series(path: Path) -> Series:
     """Read ``series.json``. Raises ``DrillError``."""
     try:
-        data = json.loads((path / SERIES).read_bytes())
+        data = json.loads(read_limited(path / SERIES, STORED_BYTES))
         return Series(str(data["title"]), path, int(number(data, "asked")),
                       tuple(map(_attempt, objects(data, "attempts"))), str(data["stopped"]),
                       data["interrupted"] is True)
     except OSError as problem:
         raise DrillError(f"{path / SERIES} cannot be read: {problem.strerror}",
                          hint="name the folder of a series") from None
-    except (KeyError, ValueError, TypeError) as problem:
+    except (KeyError, ValueError, TypeError, RecursionError) as problem:
         raise DrillError(f"{path / SERIES} cannot be used: {problem}",
                          hint="name the folders of its runs") from None
 

@@ -9,7 +9,8 @@ from __future__ import annotations
 import json
 import os
 import sqlite3
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass
 from itertools import pairwise
 from pathlib import Path
@@ -27,6 +28,7 @@ from fournines.drills.observe.sampling import Offset, Sampling, Session
 from fournines.drills.store.old_keys import with_current_keys
 from fournines.drills.store.writer import SPEC, TIMELINE, UNDO, VERDICT, RunFolder
 from fournines.errors import DrillError
+from fournines.limits import STORED_BYTES, read_limited, read_lines
 
 OLD_RUN = ("An older version recorded this run, without the times of the fault and the undo. "
            "Both are inferred from the target's samples, and may be wrong by a second.")
@@ -136,17 +138,25 @@ def read_values(path: Path, parse: Callable[[Mapping[str, object]], Value], miss
         return parse(with_current_keys(path.name, data))
     except KeyError as problem:
         raise DrillError(f"{path} cannot be used: it lacks {problem.args[0]}", hint=ANOTHER_RUN) from None
-    except (ValueError, TypeError) as problem:
+    except (ValueError, TypeError, RecursionError) as problem:
         raise DrillError(f"{path} cannot be used: {problem}", hint=ANOTHER_RUN) from None
 
 
-def _bytes(path: Path, missing: str = "", *, last: int = 0) -> bytes:
-    """All of a file, or its ``last`` bytes."""
+def _bytes(path: Path, missing: str = "") -> bytes:
+    with _reading(path, missing):
+        return read_limited(path, STORED_BYTES)
+
+
+def _lines(path: Path) -> Iterator[bytes]:
+    """Without an incomplete last one."""
+    with _reading(path):
+        yield from (line for line in read_lines(path) if line.endswith(b"\n"))
+
+
+@contextmanager
+def _reading(path: Path, missing: str = "") -> Iterator[None]:
     try:
-        with path.open("rb") as file:
-            if last:
-                file.seek(max(0, os.fstat(file.fileno()).st_size - last))
-            return file.read()
+        yield
     except FileNotFoundError:
         raise DrillError(f"{path} is missing{missing and ': '}{missing}", hint=ANOTHER_RUN) from None
     except OSError as problem:
@@ -155,13 +165,15 @@ def _bytes(path: Path, missing: str = "", *, last: int = 0) -> bytes:
 
 
 def _is_torn(path: Path) -> bool:
-    return _bytes(path, last=1) not in (b"\n", b"")
+    with _reading(path), path.open("rb") as file:
+        file.seek(max(0, os.fstat(file.fileno()).st_size - 1))
+        return file.read(1) not in (b"\n", b"")
 
 
 def _history(path: Path) -> History:
-    _bytes(path, last=1)
     try:
-        found = history.read(path)
+        with _reading(path):
+            found = history.read(path)
     except KeyError as problem:
         raise DrillError(f"{path} cannot be used: an event lacks {problem.args[0]}",
                          hint=ANOTHER_RUN) from None
@@ -178,13 +190,12 @@ def _history(path: Path) -> History:
 def _sampling(path: Path, clocks: Clocks | None) -> Sampling:
     """The recorded samples. Without ``clocks``, all nodes share one clock."""
     sessions = {key: Session(offset) for key, offset in (clocks or {}).items()}
-    lines = _bytes(path).split(b"\n")
-    for count, line in enumerate(lines[:-1], 1):   # the rest is empty or an incomplete line
+    for count, line in enumerate(_lines(path), 1):
         try:
             said = json.loads(line)
             key = (str(said["node"]), int(said.get("session", 0)))
             sessions.setdefault(key, Session(ONE_CLOCK if clocks is None else Offset())).hear(said, now_s=0.0)
-        except (ValueError, TypeError, KeyError, AttributeError):
+        except (ValueError, TypeError, KeyError, AttributeError, RecursionError):
             raise DrillError(f"{path} cannot be used: line {count} is not a sample",
                              hint=ANOTHER_RUN) from None
     found = Sampling()
