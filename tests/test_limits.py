@@ -7,14 +7,14 @@ from pathlib import Path
 
 import pytest
 
-from fournines import cli, limits
+from fournines import bounded, cli, limits
+from fournines.bounded import read_limited, read_lines, read_text
 from fournines.cluster.identity import Damaged, create_identity
 from fournines.drills.run.series import read_series
 from fournines.drills.store.reader import read_values
 from fournines.engine import plan_file
 from fournines.engine.journal import last_run
 from fournines.errors import FourninesError
-from fournines.limits import read_limited, read_lines, read_text
 
 
 def zeros(path: Path, start: bytes = b"") -> Path:
@@ -34,7 +34,7 @@ def test_a_file_may_be_as_large_as_its_limit(tmp_path: Path) -> None:
 
 
 def test_a_log_may_be_longer_than_its_lines(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(limits, "STORED_LINE_BYTES", 3)
+    monkeypatch.setattr(bounded, "STORED_LINE_BYTES", 3)
     (tmp_path / "journal").mkdir()
     log = tmp_path / "journal" / "1.jsonl"
     log.write_bytes(b"{}\n{}\n{")

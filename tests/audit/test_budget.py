@@ -52,7 +52,7 @@ def test_a_header_that_claims_gigabytes_is_not_read(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("name", ["haproxy/haproxy.cfg", "keepalived/keepalived.conf", "default/etcd"])
 @pytest.mark.parametrize(("content", "said"), [
-    (b"# site\rglobal\r maxconn 1\r", "CR alone"), ("# site\n".encode("utf-16"), "NUL byte")],
+    (b"# site\rglobal\rETCD_NAME=a\r", "CR alone"), ("# site\n".encode("utf-16"), "NUL byte")],
     ids=["CR", "UTF-16"])
 def test_text_that_its_program_cannot_read_is_an_error(tmp_path: Path, name: str, content: bytes,
                                                        said: str) -> None:

@@ -10,7 +10,7 @@ import pytest
 import fournines
 from fournines.artifacts import etcd, proxysql
 from fournines.cluster import document
-from fournines.cluster.document import read_document, read_file
+from fournines.cluster.document import read_document
 from fournines.errors import Unparsable
 
 MERGES = "m0: &m0 {a: 1}\n" + "".join(f"m{n + 1}: &m{n + 1} {{<<: [{f'*m{n}, ' * 9}]}}\n" for n in range(9))
@@ -34,11 +34,6 @@ def test_parsing_stops_at_the_limit_of_values(monkeypatch: pytest.MonkeyPatch) -
     monkeypatch.setattr(document, "YAML_VALUES", 4)
     assert read_document(b"a: [1, 2]").data == {"a": [1, 2]}
     assert "too many values" in read_document(b"a: [1, 2, 3, 4, 5, 6, ]]").problems[0].what
-
-
-def test_an_endless_file_is_refused() -> None:
-    with pytest.raises(OSError, match="the limit is 1 MiB"):
-        read_file(Path("/dev/zero"))
 
 
 @pytest.mark.parametrize("value", ["!made-up", "!made-up!x y", "*made-up", "|made-up", '"made-up',

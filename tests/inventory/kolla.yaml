@@ -85,6 +85,8 @@ layers:
       users:
         cinder-backup: cinder-backup
       keyrings: ceph                # TODO: copy ceph.client.USER.keyring there for glance, cinder, cinder-backup
+      pools:
+        volumes: fast-volumes       # from kolla/globals.yml:20
   ovn:                              # tenant networks, routers and floating IPs
     external_instances: true
     floating_range: 203.0.113.100-203.0.113.200  # TODO: an example; write the allocation pool of the external network
@@ -132,7 +134,6 @@ policies:
 
 # Not translated, other variables:
 #   kolla/multinode:31: ansible_become_password
-#   kolla/globals.yml:20: ceph_cinder_pool_name
 
 # Not translated, settings that are overridden, or only for the deployment tool:
 #   kolla/multinode:21: host localhost is in none of the groups control, compute, network

@@ -13,9 +13,10 @@ from typing import TYPE_CHECKING
 
 from fournines.api.connection import Via, leave, transports_of, transports_of_hosts
 from fournines.api.context import Opened, open_cluster
+from fournines.bounded import read_limited
 from fournines.errors import FourninesError
 from fournines.findings import Place
-from fournines.limits import STORED_BYTES, read_limited
+from fournines.limits import STORED_BYTES
 
 if TYPE_CHECKING:
     from fournines.audit.cloud import Accepted, Cloud, File, Goal

@@ -10,10 +10,11 @@ from enum import StrEnum
 from pathlib import Path
 
 from fournines.api.context import Opened
+from fournines.bounded import read_limited
 from fournines.cluster.document import read_document
 from fournines.durable import make_private_directory, write_durably
 from fournines.errors import FourninesError, Refused
-from fournines.limits import YAML_BYTES, read_limited
+from fournines.limits import YAML_BYTES
 
 
 class Format(StrEnum):

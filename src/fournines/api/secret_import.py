@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from fournines.api.context import Opened
+from fournines.bounded import read_limited, read_text
 from fournines.cluster.document import Data, Document, read_document
 from fournines.cluster.fernet import FernetKeys
 from fournines.cluster.needs import LAB_SWITCHES, SecretKind, SecretNeed
@@ -18,7 +19,7 @@ from fournines.engine.journal import last_run
 from fournines.engine.lock import only_one
 from fournines.errors import Refused, SecretsError, Unwritable
 from fournines.layers import LAYERS
-from fournines.limits import YAML_BYTES, read_limited, read_text
+from fournines.limits import YAML_BYTES
 
 NEW, SAME, REPLACED = "new", "unchanged", "replaced"
 

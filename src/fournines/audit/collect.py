@@ -22,7 +22,8 @@ from fournines.audit.layouts import BESIDE_ETC, GENERATED, MACHINES, SINGLE_FILE
 from fournines.audit.loose import assigned
 from fournines.audit.recognise import is_recognisable, kind_in, resembles
 from fournines.audit.skipping import without_unused
-from fournines.limits import AUDIT_FILE_BYTES, read_limited
+from fournines.bounded import read_limited
+from fournines.limits import AUDIT_FILE_BYTES
 
 _DEEPEST = 20
 _MOST_LINKS = 40

@@ -53,7 +53,7 @@ def without_unused(cloud: Cloud, declared: Collection[str] = ()) -> Cloud:
 
 def _is_foreign(file: File) -> bool:
     """Whether a file fails to parse, is outside its program's directory, and shows no sign of its kind."""
-    if not file.problems or file.text is None or resembles(file.text, file.kind):
+    if not file.problems or file.text is None or resembles(file.text.replace("\r", "\n"), file.kind):
         return False
     if file.path.startswith("/sos_commands/"):   # the command printed an error message
         return file.kind in _PACEMAKER

@@ -17,9 +17,10 @@ import typer
 
 from fournines.api.connection import Via
 from fournines.api.context import Opened, labs_of, open_cluster
+from fournines.bounded import read_limited
 from fournines.cli.options import ClusterOption, Json, JsonEvents, MaybeFile, Verbose
 from fournines.errors import FourninesError, LabUnavailable
-from fournines.limits import TEXT_BYTES, read_limited
+from fournines.limits import TEXT_BYTES
 
 if TYPE_CHECKING:
     from fournines.lab.drivers.driver import Machine

@@ -11,7 +11,6 @@ import unicodedata
 import warnings
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
-from pathlib import Path as FilePath
 from typing import TypeAlias
 
 from ruamel.yaml import YAML
@@ -22,7 +21,7 @@ from ruamel.yaml.reader import Reader, ReaderError
 
 from fournines.cluster.notation import shown
 from fournines.findings import Finding, Place, Severity
-from fournines.limits import YAML_BYTES, YAML_CHARACTERS, YAML_DEPTH, YAML_VALUES, read_limited, too_large
+from fournines.limits import YAML_BYTES, YAML_CHARACTERS, YAML_DEPTH, YAML_VALUES, too_large
 
 Data: TypeAlias = "dict[str, Data] | list[Data] | str | int | float | bool | None"
 Path: TypeAlias = tuple[str | int, ...]
@@ -88,11 +87,6 @@ class Document:
         """The problem at its place in the file."""
         return Finding(Severity.ERROR, problem.what, problem.instead,
                        where=Place(str(file), *self.position(problem)))
-
-
-def read_file(path: FilePath, *, foreign: bool = False) -> Document:
-    """Parse a file. Raises ``OSError`` if it cannot be read, or is too large."""
-    return read_document(read_limited(path, YAML_BYTES), foreign=foreign)
 
 
 def read_document(content: bytes, *, foreign: bool = False) -> Document:

@@ -17,6 +17,7 @@ from typing import Any, cast
 
 from pydantic import ValidationError
 
+from fournines.bounded import read_limited
 from fournines.cluster.config.combinations import combination_errors
 from fournines.cluster.config.names import structure_errors
 from fournines.cluster.config.policies import read_policies
@@ -52,7 +53,7 @@ from fournines.cluster.wording import problems_of
 from fournines.distros import platform_of
 from fournines.errors import ClusterFileError
 from fournines.findings import Finding, Place, Severity, worst_first
-from fournines.limits import YAML_BYTES, read_limited
+from fournines.limits import YAML_BYTES
 
 
 def load(path: FilePath, specs: Mapping[str, type]) -> Cluster:

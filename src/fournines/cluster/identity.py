@@ -14,9 +14,10 @@ from typing import IO
 
 import pyrage  # type: ignore[import-untyped]
 
+from fournines.bounded import read_limited
 from fournines.durable import make_private_directory, write_durably
 from fournines.errors import SecretsError
-from fournines.limits import AGE_HEADER_BYTES, TEXT_BYTES, read_limited, size
+from fournines.limits import AGE_HEADER_BYTES, TEXT_BYTES, size
 
 VARIABLE = "FOURNINES_IDENTITY"
 _HEADER_END = re.compile(rb"\n--- [A-Za-z0-9+/]{43}\n")

@@ -22,6 +22,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TypeAlias
 
+from fournines.bounded import read_limited, read_text
 from fournines.cluster import certificates
 from fournines.cluster.fernet import LEAST_ACTIVE_KEYS, FernetKeys
 from fournines.cluster.identity import (
@@ -39,7 +40,7 @@ from fournines.cluster.rotation import Rotation
 from fournines.cluster.tls import pem
 from fournines.durable import make_private_directory, write_durably
 from fournines.errors import SecretsError
-from fournines.limits import STORED_BYTES, read_limited, read_text
+from fournines.limits import STORED_BYTES
 
 _LETTERS = string.ascii_letters + string.digits   # safe unquoted in every configuration format and URL
 _VERSION = 1

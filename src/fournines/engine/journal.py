@@ -9,6 +9,7 @@ from dataclasses import asdict, dataclass
 from datetime import UTC, datetime
 from pathlib import Path
 
+from fournines.bounded import read_lines
 from fournines.durable import PRIVATE_FILE, make_private_directory
 from fournines.engine.events import (
     CARRIED_OUT,
@@ -20,7 +21,6 @@ from fournines.engine.events import (
     Event,
 )
 from fournines.errors import FourninesError
-from fournines.limits import read_lines
 
 _SHOWN = 5
 _FLAGS = os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_APPEND | os.O_CLOEXEC

@@ -8,10 +8,11 @@ from dataclasses import asdict, dataclass
 from itertools import permutations
 from pathlib import Path
 
+from fournines.bounded import read_limited
 from fournines.durable import write_durably
 from fournines.engine.plan import Plan
 from fournines.errors import FourninesError, PlanStale, Refused
-from fournines.limits import STORED_BYTES, read_limited
+from fournines.limits import STORED_BYTES
 
 FORMAT = 1
 _SHOWN = 5

@@ -6,12 +6,13 @@ import os
 import re
 from pathlib import Path
 
+from fournines.bounded import read_limited
 from fournines.cluster.document import Data, Document, read_document
 from fournines.cluster.document import Path as Keys
 from fournines.errors import FourninesError
 from fournines.findings import Place
 from fournines.inventory.variables import Tagged, Variable
-from fournines.limits import INVENTORY_FILES, TEXT_BYTES, read_limited
+from fournines.limits import INVENTORY_FILES, TEXT_BYTES
 
 YAML_SUFFIXES = (".yml", ".yaml", ".json")
 _UNDECODED = re.compile(r"(?m)^(?![ \t]*[#;]).*\ufffd")   # Ansible accepts any bytes in a comment

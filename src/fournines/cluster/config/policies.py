@@ -6,11 +6,13 @@ import re
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 
+from fournines.bounded import read_limited
 from fournines.cluster.config.rules import services_of
-from fournines.cluster.document import Problem, read_file
+from fournines.cluster.document import Problem, read_document
 from fournines.cluster.notation import Wrong
 from fournines.cluster.topology import Cluster
 from fournines.cluster.wording import proposal
+from fournines.limits import YAML_BYTES
 
 _WITHOUT_API = ("ceilometer", "horizon")
 _CHECK = re.compile(r"[@!]|[^:\s]+:\S*")
@@ -39,7 +41,7 @@ def read_policies(cluster: Cluster, files: Mapping[str, str],
 
 def _rules(path: Path) -> dict[str, str]:
     try:
-        document = read_file(path)
+        document = read_document(read_limited(path, YAML_BYTES))
     except (OSError, ValueError) as error:
         raise Wrong(f" cannot be read: {getattr(error, 'strerror', None) or error}",
                     "write its path relative to the cluster file") from None

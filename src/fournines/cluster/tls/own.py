@@ -19,12 +19,12 @@ from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import rsa
 from cryptography.x509.oid import ExtendedKeyUsageOID, ExtensionOID
 
+from fournines.bounded import read_text
 from fournines.cluster.document import Problem
 from fournines.cluster.tls import pem
 from fournines.cluster.tls.settings import WARNING_DAYS, CertificateFiles
 from fournines.cluster.topology import PUBLIC, Cluster
 from fournines.findings import Finding, Severity
-from fournines.limits import read_text
 
 _MOST_CHAIN_BYTES = 15000   # a renewal goes through HAProxy's runtime API, whose buffer has 16 KiB
 _LEAST_RSA_BITS = 2048

@@ -22,10 +22,10 @@ from pathlib import Path
 from types import TracebackType
 from typing import TypeAlias
 
+from fournines.bounded import read_lines
 from fournines.drills.clients.operation_table import OperationTable
 from fournines.drills.model.jobs import Job
 from fournines.drills.model.operation import History, ImageState, Operation, Outcome, Pooled, StoredImage
-from fournines.limits import read_lines
 
 Event: TypeAlias = Mapping[str, object]
 MOST_IN_MEMORY = 100_000   # operations

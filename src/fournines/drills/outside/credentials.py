@@ -14,11 +14,12 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
 
-from fournines.cluster.document import read_file
+from fournines.bounded import read_limited
+from fournines.cluster.document import read_document
 from fournines.drills.clients import trust
 from fournines.drills.model.settings import KeystoneSettings
 from fournines.errors import Refused
-from fournines.limits import TEXT_BYTES, read_limited
+from fournines.limits import TEXT_BYTES, YAML_BYTES
 
 PASSWORD, APPLICATION_CREDENTIAL = ("password", "v3password"), "v3applicationcredential"
 _CERTIFICATE = re.compile(r"-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----")
@@ -116,7 +117,7 @@ def _checked(*names: str) -> str:
     """
     for name in filter(None, names):
         try:
-            document = read_file(Path(name), foreign=True)
+            document = read_document(read_limited(Path(name), YAML_BYTES), foreign=True)
         except (FileNotFoundError, NotADirectoryError, PermissionError):
             continue
         except OSError as problem:

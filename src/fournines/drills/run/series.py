@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
+from fournines.bounded import read_limited
 from fournines.drills.analysis.expectation import Expectation
 from fournines.drills.analysis.result import Result
 from fournines.drills.model.drill import Drill
@@ -15,7 +16,7 @@ from fournines.drills.model.verdict import Verdict, merge, truth_of, word
 from fournines.drills.run.retarget import name_of, target_of
 from fournines.drills.store.writer import RunFolder
 from fournines.errors import DrillError
-from fournines.limits import STORED_BYTES, read_limited
+from fournines.limits import STORED_BYTES
 
 SERIES = "series.json"
 

@@ -17,6 +17,7 @@ from dataclasses import dataclass, replace
 from difflib import get_close_matches
 from pathlib import Path
 
+from fournines.bounded import read_limited
 from fournines.cluster.document import Data, Document, Problem, read_document
 from fournines.cluster.topology import Cluster
 from fournines.drills.analysis.expectation import FORMS, parse
@@ -27,7 +28,7 @@ from fournines.drills.run.retarget import ROLES
 from fournines.drills.run.series import Planned, times
 from fournines.errors import DrillError, SuiteFileError
 from fournines.findings import Finding, Place, Severity
-from fournines.limits import YAML_BYTES, read_limited
+from fournines.limits import YAML_BYTES
 
 MOST_TIMES = 1000
 _EXAMPLE = "see `fournines drill suite --help`"

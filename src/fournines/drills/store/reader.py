@@ -16,6 +16,7 @@ from itertools import pairwise
 from pathlib import Path
 from typing import TypeAlias, TypeVar
 
+from fournines.bounded import read_limited, read_lines
 from fournines.drills.analysis.result import Result, result_from_data
 from fournines.drills.analysis.spec import Spec, spec_from_data
 from fournines.drills.checkers.owners import SILENCE_S, Sample
@@ -28,7 +29,7 @@ from fournines.drills.observe.sampling import Offset, Sampling, Session
 from fournines.drills.store.old_keys import with_current_keys
 from fournines.drills.store.writer import SPEC, TIMELINE, UNDO, VERDICT, RunFolder
 from fournines.errors import DrillError
-from fournines.limits import STORED_BYTES, read_limited, read_lines
+from fournines.limits import STORED_BYTES
 
 OLD_RUN = ("An older version recorded this run, without the times of the fault and the undo. "
            "Both are inferred from the target's samples, and may be wrong by a second.")
