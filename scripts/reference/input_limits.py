@@ -49,11 +49,11 @@ def page() -> str:
             ("variables, counted for every host that has them", f"{limits.INVENTORY_VARIABLES:,}")]),
         "## `audit`",
         "A file past a limit is left out and reported as [AUD001](audit-rules/AUD001.md). The others are "
-        "still audited.",
+        "still audited. A sign such as `=` counts as a word, and so does a comment line.",
         table(_COLUMNS, [
-            ("one file", f"{size(limits.AUDIT_FILE_BYTES)} and {limits.AUDIT_FILE_LINES:,} lines"),
-            ("all local files", f"{size(limits.AUDIT_BYTES)}, and {limits.AUDIT_LINES:,} lines that are not "
-                                "blank or comments"),
+            ("one file", f"{size(limits.AUDIT_FILE_BYTES)}, {limits.AUDIT_FILE_LINES:,} lines and "
+                         f"{limits.AUDIT_FILE_WORDS:,} words"),
+            ("all local files", f"{size(limits.AUDIT_BYTES)} and {limits.AUDIT_WORDS:,} words"),
             ("one archive, unpacked", f"{size(limits.ARCHIVE_BYTES)} and {limits.ARCHIVE_MEMBERS:,} members"),
             ("the name and attributes of a member", size(limits.ARCHIVE_HEADER_BYTES)),
             ("the files of one live node", f"{size(live.most_bytes)} and {live.most_files:,} files")]),

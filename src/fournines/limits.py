@@ -22,8 +22,9 @@ INVENTORY_VARIABLES = 10_000_000   # each counted for every host that has it
 
 AUDIT_FILE_BYTES = 16 * MIB
 AUDIT_FILE_LINES = 400_000
+AUDIT_FILE_WORDS = 2_000_000   # a sign such as = counts as one, and so does a comment line
 AUDIT_BYTES = 512 * MIB
-AUDIT_LINES = 2_000_000   # without comments and blank lines
+AUDIT_WORDS = 20_000_000
 ARCHIVE_MEMBERS = 500_000
 ARCHIVE_BYTES = 16 * 1024 * MIB
 ARCHIVE_HEADER_BYTES = MIB

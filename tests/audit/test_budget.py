@@ -24,8 +24,8 @@ def node(folder: Path, files: dict[str, bytes], packed: bool = False) -> Path:
 
 @pytest.mark.parametrize("packed", [False, True])
 @pytest.mark.parametrize(("line", "times", "said"), [
-    (b"a=1\n", 400_001, "more than 400,000 lines"), (b"#" * 1024, 16 * 1024 + 1, "the limit is 16 MiB")],
-    ids=["lines", "bytes"])
+    (b"a=1\n", 400_001, "more than 400,000 lines"), (b"#" * 1024, 16 * 1024 + 1, "the limit is 16 MiB"),
+    (b"a,", 1_000_001, "more than 2,000,000 words")], ids=["lines", "bytes", "words"])
 def test_a_large_file_is_left_out_with_its_limit(tmp_path: Path, packed: bool, line: bytes, times: int,
                                                  said: str) -> None:
     cloud = collect([node(tmp_path, {"nova/nova.conf": line * times, "hosts": b"::1 a\n"}, packed)])
@@ -34,13 +34,13 @@ def test_a_large_file_is_left_out_with_its_limit(tmp_path: Path, packed: bool, l
 
 
 @pytest.mark.parametrize("packed", [False, True])
-def test_all_files_share_one_limit_in_which_comments_do_not_count(
+def test_all_files_share_one_limit_in_which_a_comment_counts_once(
         tmp_path: Path, monkeypatch: pytest.MonkeyPatch, packed: bool) -> None:
-    monkeypatch.setattr(budget, "AUDIT_LINES", 4)
-    cloud = collect([node(tmp_path, {f"nova/{name}.conf": b"[DEFAULT]\n# a\n\nb = 1\n" for name in "abc"},
+    monkeypatch.setattr(budget, "AUDIT_WORDS", 14)
+    cloud = collect([node(tmp_path, {f"nova/{name}.conf": b"[DEFAULT]\n# a b c\n\nb = 1\n" for name in "abc"},
                           packed)])
     assert len(cloud.files) == 2
-    assert ["4 lines in all" in each.why for each in cloud.unread] == [True]
+    assert ["14 words in all" in each.why for each in cloud.unread] == [True]
 
 
 def test_a_header_that_claims_gigabytes_is_not_read(tmp_path: Path) -> None:

@@ -98,7 +98,7 @@ def test_sarif_is_written_beside(slow: Path, tmp_path: Path, capsys: pytest.Capt
     assert json.loads((tmp_path / "a.sarif").read_text())["version"] == "2.1.0"
     assert "HAP007" in capsys.readouterr().out
     assert run(slow, "--sarif", tmp_path / "no" / "a.sarif") == 1
-    assert "choose a file that can be written" in capsys.readouterr().err
+    assert "a.sarif cannot be written" in capsys.readouterr().err
 
 
 def test_a_rule_is_explained(capsys: pytest.CaptureFixture[str]) -> None:

@@ -4,11 +4,20 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass
+from itertools import islice
 
 from fournines.audit.cloud import Unread
-from fournines.limits import AUDIT_BYTES, AUDIT_FILE_BYTES, AUDIT_FILE_LINES, AUDIT_LINES, size, too_large
+from fournines.limits import (
+    AUDIT_BYTES,
+    AUDIT_FILE_BYTES,
+    AUDIT_FILE_LINES,
+    AUDIT_FILE_WORDS,
+    AUDIT_WORDS,
+    size,
+    too_large,
+)
 
-_SETTING = re.compile(rb"(?m)^[ \t]*[^\s#;]")
+_WORD = re.compile(rb"(?m)^[ \t]*#.*|[\w./:-]+|\S")
 _WRONG_FILE = "check that the file has the right name"
 
 
@@ -19,7 +28,7 @@ def oversized(shown: str, count: int) -> Unread | None:
 
 def beyond_total(shown: str) -> Unread:
     """For a file that comes after too many others."""
-    return Unread(shown, f"the files have more than {size(AUDIT_BYTES)} or {AUDIT_LINES:,} lines in all",
+    return Unread(shown, f"the files have more than {size(AUDIT_BYTES)} or {AUDIT_WORDS:,} words in all",
                   "audit the controllers with a part of the other nodes at a time")
 
 
@@ -28,7 +37,7 @@ class Budget:
     """What has been parsed so far."""
 
     byte_count: int = 0
-    lines: int = 0
+    words: int = 0
 
     def refusal(self, shown: str, content: bytes) -> Unread | None:
         """Count a file that is about to be parsed, or say why it must not be."""
@@ -36,7 +45,14 @@ class Budget:
             return found
         if content.count(b"\n") > AUDIT_FILE_LINES:
             return Unread(shown, f"it has more than {AUDIT_FILE_LINES:,} lines", _WRONG_FILE)
-        if self.byte_count <= AUDIT_BYTES and self.lines <= AUDIT_LINES:
-            self.byte_count += len(content)
-            self.lines += len(_SETTING.findall(content))
-        return beyond_total(shown) if self.byte_count > AUDIT_BYTES or self.lines > AUDIT_LINES else None
+        if self._is_spent():
+            return beyond_total(shown)
+        words = sum(1 for _ in islice(_WORD.finditer(content), AUDIT_FILE_WORDS + 1))
+        if words > AUDIT_FILE_WORDS:
+            return Unread(shown, f"it has more than {AUDIT_FILE_WORDS:,} words", _WRONG_FILE)
+        self.byte_count += len(content)
+        self.words += words
+        return beyond_total(shown) if self._is_spent() else None
+
+    def _is_spent(self) -> bool:
+        return self.byte_count > AUDIT_BYTES or self.words > AUDIT_WORDS
