@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from oslo_config import cfg
 from ruamel.yaml import YAML
 
 from fournines.api import initializing, load
@@ -129,15 +130,26 @@ def test_disks_are_never_guessed():
     ({"hosts": "[control:kids]\n"}, "hosts:1: unknown kind"),
     ({"hosts": "[control]\nctl[3:1]\n"}, "not a host or a range"),
     ({"hosts": "[control]\nctl[1:99999999]\n"}, "more than 5000 hosts"),
+    ({"hosts": "[control]\nctl:[1:9999]\n"}, "hosts:2: there are more than 5000 hosts"),
+    ({"hosts": "[control]\n" + f"c[1:4000] {' '.join(f'v{n}=1' for n in range(99))}\n" * 2},
+     "hosts:3: hosts and their variables are named more than 500,000 times"),
+    ({"hosts": "".join(f"[g{n}]\n" for n in range(5001))}, "more than 5000 groups"),
+    ({"hosts": "[control]\nc[1:4000]\n[all:vars]\n" + "".join(f"v{n}=1\n" for n in range(3000)),
+      "globals.yml": VIP}, "more than 10,000,000 variables"),
+    ({"hosts": "#" * (5 << 20)}, "the limit is 4 MiB"),
     ({"hosts": "#!/bin/sh\n"}, "does not run"),
-    ({"hosts": CONTROL, "globals.yml": "a: b\nc: [\n"}, "globals.yml:3: invalid YAML"),
+    ({"hosts": CONTROL, "globals.yml": "a: b\nc: [\n"}, "globals.yml:3:1: a bracket is not closed"),
+    ({"hosts": CONTROL, "globals.yml": "a: b\nc:\u00a0d\ne: f\n"}, "globals.yml:2:3: YAML does not take"),
+    ({"hosts": CONTROL, "globals.yml": "m0: &m0 {a: 1}\n" + "".join(
+        f"m{n + 1}: &m{n + 1} {{<<: [{f'*m{n}, ' * 9}]}}\n" for n in range(9))}, "too many values"),
     ({"hosts": CONTROL, "globals.yml": "- a\n"}, "not a mapping"),
     ({"hosts": CONTROL, "globals.yml": "$ANSIBLE_VAULT;1.1;AES256\n"}, "is encrypted"),
     ({"hosts": CONTROL, "globals.yml": "kolla_internal_vip_address: fd00::1\n"}, "not set to an IPv4"),
     ({"hosts.yml": "plugin: netbox\n"}, "is for an inventory plugin"),
     ({"hosts.yml": "control:\n  hosts: [a, b]\n"}, "hosts.yml:2: hosts and children must be mappings"),
     ({"hosts.yml": "cidr_networks: {}\n"}, "no host in shared-infra_hosts"),
-    ({"hosts.yml": "a: &a {children: {a: *a}}\n"}, "nested in itself"),
+    ({"hosts.yml": "a: &a {children: {a: *a}}\n"}, "its aliases nest more than 20 levels"),
+    ({"hosts.yml": "a: {children: {a: {}}}\n"}, "nested in itself"),
 ])
 def test_bad_input_is_refused_with_its_place(files, message):
     write(files)
@@ -350,3 +362,82 @@ def test_a_second_external_network_of_kayobe():
     ovn = translated("site/inventory")[0].layers["ovn"]
     assert ovn.external_networks["physnet2"].floating_range == "10.77.0.5-10.77.0.9"
     assert ovn.provider_networks["physnet2"].interface == "eno9"
+
+
+def test_too_many_hosts_in_a_directory_are_not_a_skipped_file():
+    write({"inv/a": CONTROL, "inv/b": "[compute]\nc[1:4999]\n", "globals.yml": VIP})
+    with pytest.raises(FourninesError, match="more than 5000 hosts"):
+        read_inventory(Path("inv"))
+
+
+def test_other_bytes_than_utf_8_are_refused_outside_comments():
+    Path("hosts").write_bytes(b"# caf\xe9\n[control]\nc1 room=caf\xe9\n")
+    with pytest.raises(FourninesError, match="not UTF-8") as caught:
+        read_inventory(Path("hosts"))
+    assert "line 3" in caught.value.hint
+
+
+@pytest.mark.parametrize("written", ["^a{2}$$", r"5 \$ or 6 $", r"\\$x", "$$$$name", "$1"])
+def test_a_service_reads_the_same_value_as_before(written):
+    def as_read(file):
+        config = cfg.ConfigOpts()
+        config.register_opt(cfg.StrOpt("password_regex_description"), "security_compliance")
+        config(["--config-file", file])
+        return config.security_compliance.password_regex_description
+
+    write({"hosts": CONTROL, "globals.yml": VIP,
+           "config/keystone.conf": f"[security_compliance]\npassword_regex_description = {written}\n"})
+    translated("hosts")
+    files = load("cluster.yaml").blueprint_with_placeholders().files["ctl1"]
+    Path("new.conf").write_bytes(next(each.content for each in files if each.path.endswith("/keystone.conf")))
+    assert as_read("new.conf") == as_read("config/keystone.conf")
+
+
+def test_an_option_that_refers_to_another_is_listed():
+    write({"hosts": CONTROL + COMPUTES, "globals.yml": VIP,
+           "config/nova.conf": "[DEFAULT]\ninstances_path = $state_path/vms\ntempdir = ${state_path}/tmp\n"})
+    cluster, skipped = translated("hosts")
+    assert not cluster.config
+    assert skipped.count("refers to another option") == 2
+
+
+def test_the_mtu_goes_to_the_layer_that_derives_it():
+    write({"hosts": CONTROL + COMPUTES, "globals.yml": VIP,
+           "config/neutron.conf": "[default]\nglobal_physnet_mtu = 8950\n"})
+    cluster, _ = translated("hosts")
+    assert (cluster.specs.ovn.mtu, cluster.config) == (8950, ())
+
+
+def test_the_pools_and_users_of_an_external_ceph_keep_their_names():
+    write({"hosts": CONTROL + COMPUTES, "globals.yml": VIP + (
+        "enable_cinder: true\nnova_backend_ceph: true\nceph_glance_pool_name: images\n"
+        "ceph_nova_pool_name: ssd\nceph_cinder_user: os\nceph_nova_user: '{{ ceph_cinder_user }}'\n"
+        "ceph_cinder_backup_pool_name: cold\nceph_cinder_backup_user: saver\n")})
+    cluster, skipped = translated("hosts")
+    external = cluster.layers["ceph"].external
+    assert (external.pools, external.users) == (
+        {"vms": "ssd"}, {"cinder": "os", "nova": "os", "cinder-backup": "saver"})
+    assert cluster.layers["api"].volume_backups.pool == "cold"
+    assert "keyring there for glance, os, saver" in Path("cluster.yaml").read_text()
+    assert "ceph_" not in skipped
+
+
+@pytest.mark.parametrize("interfaces", [
+    "network_interfaces:\n- {device: lo, method: loopback}\n" + "".join(
+        f"- {{device: v{n}, address: '10.{n}.0.{{{{ id }}}}', netmask: 255.255.254.0}}\n" for n in (1, 2, 3)),
+    "network_vlans:\n" + "".join(
+        f"  v{n}: {{addresses: ['fd00::1/64', '10.{n}.0.{{{{ id }}}}/23']}}\n" for n in (1, 2, 3))],
+    ids=["interfaces", "netplan"])
+def test_osism_has_the_addresses_of_the_interfaces(interfaces):
+    hosts = "".join(f"n{n} id={n + 40} ansible_host=192.0.2.{n}\n" for n in (1, 2, 3))
+    write({"site/inventory/20-roles": f"[control]\n{hosts}[compute]\nn3\n",
+           "site/inventory/group_vars/all.yml": interfaces,
+           "site/environments/kolla/configuration.yml":
+           "api_interface: v1\nkolla_external_vip_interface: v2\ntunnel_interface: v3\n"
+           "kolla_internal_vip_address: 10.1.1.9\nkolla_external_vip_address: 10.2.1.9\n"
+           "kolla_enable_tls_external: false\nneutron_external_interface: eth3\n"})
+    cluster, _ = translated("site")
+    assert {name: str(address) for name, address in cluster.node("n2").addresses.items()} == {
+        "management": "10.1.0.42", "public": "10.2.0.42", "tunnel": "10.3.0.42"}
+    assert {cluster.networks[name].cidr.prefixlen for name in ("management", "public", "tunnel")} == {23}
+    assert cluster.node("n2").reach.host == "192.0.2.2"

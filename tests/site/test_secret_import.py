@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import base64
 import json
+import re
 
 import pytest
 
@@ -87,7 +88,10 @@ def test_generated_secrets_are_replaced_only_on_request_and_before_an_apply(site
     ("nova_database_password: Hunter2@db", "in.yml:2: nova_database_password is used in URLs"),
     ("api.admin: Hunter2", "not 8 to 72 bytes"),
     ("api.admin: [Hunter2]", "is not text"),
-    ("api.admin: *Hunter2", "in.yml:2: this is not a YAML file"),
+    ("api.admin: *Hunter2", "in.yml:2:12: the alias has no anchor"),
+    ("api.admin: !Hunter2", "put the text in quotes"),
+    ("api.admin:\u00a0Hunter2admin", "in.yml:2:11: YAML does not take the no-break space"),
+    ("api.admin: \u00a0Hunter2admin", "in.yml:2:12: YAML does not take the no-break space"),
     ("api.admin: !vault $ANSIBLE_VAULT;1.1;AES256", "ansible-vault view"),
     ("api.keystone.credential-keys: [Hunter2, Hunter2]", "not two or more Fernet keys"),
     ("api.keystone.credential-keys: Hunter2", "cannot be read"),
@@ -97,3 +101,17 @@ def test_a_wrong_file_stores_nothing(site, run, line, said):
     assert code == 1
     assert said in printed
     assert not site.open().secrets_file.exists()
+
+
+@pytest.mark.parametrize("character", ['"', "\\", "$", ":"])
+def test_a_secret_that_its_file_cannot_hold_is_refused(tmp_path, capsys, character):
+    file, source = tmp_path / "cluster.yaml", tmp_path / "in.yml"
+    assert cli.run(["init", str(file)]) == 0
+    file.write_text(re.sub(r"(?m)^  api:.*\n(?:    .*\n)*", "  api: {services: [keystone], openid_connect: "
+                           "{issuer: 'https://id.example.org', client_id: cloud}}\n", file.read_text()))
+    source.write_text(f"openid.client: 'Hunter2{character}'\n")
+    assert cli.run(["import-secrets", str(file), "--from", str(source)]) == 1
+    printed = capsys.readouterr().err
+    assert "openid.client: character 8" in printed
+    assert "Hunter2" not in printed
+    assert not (tmp_path / ".fournines").exists()

@@ -9,6 +9,7 @@ from dataclasses import asdict, dataclass
 from datetime import UTC, datetime
 from pathlib import Path
 
+from fournines.bounded import read_lines
 from fournines.durable import PRIVATE_FILE, make_private_directory
 from fournines.engine.events import (
     CARRIED_OUT,
@@ -87,13 +88,17 @@ def last_run(state: Path) -> LastRun | None:
 
 
 def _entries(path: Path) -> Iterator[Mapping[str, object]]:
-    for line in path.read_text(encoding="utf-8", errors="replace").splitlines():
-        try:
-            entry = json.loads(line)
-        except ValueError:   # a partial line from a power cut
-            continue
-        if isinstance(entry, dict):
-            yield entry
+    try:
+        for line in read_lines(path):
+            try:
+                entry = json.loads(line.decode(errors="replace"))
+            except (ValueError, RecursionError):   # a partial line from a power cut
+                continue
+            if isinstance(entry, dict):
+                yield entry
+    except OSError as problem:
+        raise FourninesError(f"the journal {path} cannot be read: {problem.strerror}",
+                             hint="make it readable, or move it away if it is damaged") from None
 
 
 def _last_run(entries: list[Mapping[str, object]]) -> LastRun:

@@ -9,17 +9,25 @@ import warnings
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field
+from itertools import islice
 from pathlib import Path
 
 from fournines.cluster.notation import shown
 from fournines.errors import FourninesError
 from fournines.findings import Place
-from fournines.inventory.inputs import Inputs
+from fournines.inventory.inputs import Inputs, refuse_too_many_variables
 from fournines.inventory.notes import Topic
-from fournines.inventory.reading import YAML_SUFFIXES, files_below, inside, read_text, read_variables
+from fournines.inventory.reading import (
+    YAML_SUFFIXES,
+    files_below,
+    inside,
+    read_content,
+    read_text,
+    read_variables,
+)
 from fournines.inventory.variables import Variable, defaults
+from fournines.limits import INVENTORY_ENTRIES, INVENTORY_GROUPS, INVENTORY_HOSTS
 
-MAX_HOSTS = 5000
 _IGNORED = ("~", ".orig", ".bak", ".cfg", ".retry", ".pyc", ".pyo", ".swp", ".rpm", ".md", ".txt", ".rst")
 _NOT_INVENTORY = {"group_vars", "host_vars", "vars_plugins"}
 _SAVE_HOSTS = "save its hosts with ansible-inventory --list --yaml --output hosts.yml"
@@ -27,6 +35,10 @@ _SECTION = re.compile(r"\[([^:\]\s]+)(?::(\w+))?\]\s*(?:[#;].*)?")
 _RANGE = re.compile(r"\[(?:(\d{0,9}):(\d{1,9})|([A-Za-z]):([A-Za-z]))(?::([1-9]\d{0,8}))?\]")
 _PORT = re.compile(r"([^:]+):(\d{1,5})")
 _MAX_DEPTH = 20
+
+
+class _TooMany(FourninesError):
+    """The inventory as a whole is past a limit, so skipping one of its files would not help."""
 
 
 @dataclass(slots=True)
@@ -50,19 +62,29 @@ class Inventory:
     places: dict[str, Place] = field(default_factory=dict)
     """Where each host is first named."""
     inputs: Inputs = field(default_factory=Inputs)
+    _entries: int = 0
 
     def group(self, name: str) -> Group:
         """The group, which is created if it is new."""
-        return self.groups.setdefault(name, Group())
+        if name not in self.groups:
+            if len(self.groups) >= INVENTORY_GROUPS:
+                raise _TooMany(f"the inventory has more than {INVENTORY_GROUPS} groups, at {shown(name)}",
+                               hint="import a copy without the groups that OpenStack does not use")
+            self.groups[name] = Group()
+        return self.groups[name]
 
     def members(self, name: str) -> list[str]:
         """The hosts of a group and of its descendants."""
         if name == "all":
             return list(self.hosts)
-        names = [name]
+        names = [name] if name in self.groups else []
+        seen = set(names)
         for each in names:
-            names += [child for child in self.groups.get(each, Group()).children if child not in names]
-        return list(dict.fromkeys(host for each in names for host in self.groups.get(each, Group()).hosts))
+            for child in self.groups[each].children:
+                if child not in seen:
+                    seen.add(child)
+                    names.append(child)
+        return list(dict.fromkeys(host for each in names for host in self.groups[each].hosts))
 
     def variables(self) -> dict[str, dict[str, Variable]]:
         """Each host's variables. Its own win over its groups', and a child group's over its parent's."""
@@ -72,9 +94,13 @@ class Inventory:
                       for child in group.children if depth[child] <= depth[name]}
         order = sorted(self.groups, key=lambda name: (depth[name], _priority(self.groups[name]), name))
         found: dict[str, dict[str, Variable]] = {host: {} for host in self.hosts}
+        count = 0
         for name, variables in (*((name, self.groups[name].variables) for name in order),
                                 *((name, self.groups[name].from_files) for name in order)):
-            for host in self.members(name) if variables else ():
+            members = self.members(name) if variables else ()
+            count += len(members) * len(variables)
+            refuse_too_many_variables(count)
+            for host in members:
                 found[host] |= variables
         return {host: found[host] | own | defaults({"inventory_hostname": host,
                                                     "inventory_hostname_short": host.partition(".")[0]})
@@ -82,7 +108,9 @@ class Inventory:
 
     def add_hosts(self, group: str, pattern: str, variables: dict[str, Variable], place: Place) -> None:
         """Add the hosts of a pattern such as ``ctl[01:03]:2222``."""
-        for name in _expanded(pattern, place):
+        names = list(islice(_expanded(pattern, place), INVENTORY_HOSTS + 1))
+        _refuse_too_many_hosts(len(names), place)
+        for name in names:
             with_port = _PORT.fullmatch(name)
             host = with_port[1] if with_port else name
             port = {"ansible_port": Variable(with_port[2], place)} if with_port else {}
@@ -93,8 +121,11 @@ class Inventory:
         self.group(group).hosts[host] = None
         self.hosts.setdefault(host, {}).update(self.inputs.record(variables))
         self.places.setdefault(host, place)
-        if len(self.hosts) > MAX_HOSTS:
-            raise FourninesError(f"{place}: there are more than {MAX_HOSTS} hosts", hint="check the ranges")
+        _refuse_too_many_hosts(len(self.hosts), place)
+        self._entries += 1 + len(variables)
+        if self._entries > INVENTORY_ENTRIES:
+            raise _TooMany(f"{place}: hosts and their variables are named more than {INVENTORY_ENTRIES:,} "
+                           "times", hint="check the ranges")
 
     def add_source(self, path: Path) -> None:
         """Read an inventory file or directory. In a directory, what Ansible would run or skip is listed."""
@@ -106,6 +137,8 @@ class Inventory:
             if not (file.name.endswith(_IGNORED) or _NOT_INVENTORY & {*file.relative_to(path).parts}):
                 try:
                     self._add_file(file)
+                except _TooMany:
+                    raise
                 except FourninesError as problem:
                     self.inputs.skip(Topic.HOSTS, "", problem.message, problem.hint)
 
@@ -121,22 +154,21 @@ class Inventory:
     def _add_file(self, path: Path) -> None:
         """Like Ansible, try YAML first for a file without an extension."""
         self.inputs.take_file(path)
-        text = read_text(path)
-        if text.startswith("#!"):
+        content = read_content(path)
+        if content.startswith(b"#!"):
             raise FourninesError(f"{path} is an inventory script, which init does not run", hint=_SAVE_HOSTS)
         groups = read_variables(path) if path.suffix in YAML_SUFFIXES else None
-        if not path.suffix and not re.search(r"(?m)^\[", text):
+        if not path.suffix and not re.search(rb"(?m)^\[", content):
             with suppress(FourninesError):
                 groups = read_variables(path)
         if groups is None:
-            _add_ini(self, path, text)
+            _add_ini(self, path, read_text(path))
         elif "plugin" in groups and isinstance(groups["plugin"].value, str):
             raise FourninesError(f"{path} is for an inventory plugin, which init does not run",
                                  hint=_SAVE_HOSTS)
         else:
-            seen: set[tuple[str, int]] = set()
             for name, variable in groups.items():
-                _add_yaml_group(self, name, variable, (), seen)
+                _add_yaml_group(self, name, variable, ())
 
 
 def read_inventory(path: Path | None = None, *more: Path) -> Inventory:
@@ -147,6 +179,11 @@ def read_inventory(path: Path | None = None, *more: Path) -> Inventory:
     for source in sources:
         inventory.add_variable_files(source if source.is_dir() else source.parent)
     return inventory
+
+
+def _refuse_too_many_hosts(count: int, place: Place) -> None:
+    if count > INVENTORY_HOSTS:
+        raise _TooMany(f"{place}: there are more than {INVENTORY_HOSTS} hosts", hint="check the ranges")
 
 
 def _priority(group: Group) -> int:
@@ -205,21 +242,17 @@ def _literal(text: str) -> object:
     return text
 
 
-def _add_yaml_group(inventory: Inventory, name: str, variable: Variable, parents: tuple[str, ...],
-                    seen: set[tuple[str, int]]) -> None:
-    if name in parents or len(parents) > _MAX_DEPTH:
-        raise FourninesError(f"{variable.place}: group {shown(name)} is nested in itself, or too deeply",
+def _add_yaml_group(inventory: Inventory, name: str, variable: Variable, parents: tuple[str, ...]) -> None:
+    if name in parents:
+        raise FourninesError(f"{variable.place}: group {shown(name)} is nested in itself",
                              hint="correct its children")
-    if (name, id(variable.value)) in seen:   # an alias
-        return
-    seen.add((name, id(variable.value)))
     parts, group = inside(variable), inventory.group(name)
     group.variables |= inventory.inputs.record(inside(parts.pop("vars", None)))
     for pattern, own in _names(parts.pop("hosts", None)).items():
         inventory.add_hosts(name, pattern, inside(own), own.place)
     for child, content in _names(parts.pop("children", None)).items():
         group.children += [child] if child not in group.children else []
-        _add_yaml_group(inventory, child, content, (*parents, name), seen)
+        _add_yaml_group(inventory, child, content, (*parents, name))
     for key, each in parts.items() if isinstance(variable.value, dict | None) else [(name, variable)]:
         inventory.inputs.skip(Topic.HOSTS, each.place, f"{key} is not a group, hosts, children or vars")
 
