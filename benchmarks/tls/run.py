@@ -42,7 +42,7 @@ def main() -> int:
             subprocess.run([FOURNINES, "lab", "up", file], check=True)
             plain = _measure(file, drills)
             file.write_text(text)
-            subprocess.run([FOURNINES, "apply", file], check=True)
+            subprocess.run([FOURNINES, "apply", file, "--yes"], check=True)
             secure = _measure(file, drills)
         finally:
             subprocess.run([FOURNINES, "lab", "down", file], check=False)

@@ -129,7 +129,7 @@ def test_a_renewed_public_certificate_fails_no_request(plane: ControlPlane) -> N
 
     renew()
     plane.change("tls: {}", "tls: {internal: {certificate: own.pem, key: own.key}}")
-    succeed(plane, "apply")
+    succeed(plane, "apply", "--yes")
     certificate = renew()
     with no_failed_login(plane, context):
         succeed(plane, "rotate", "public-certificate")

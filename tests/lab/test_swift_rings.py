@@ -80,7 +80,7 @@ def test_an_object_is_stored_once_in_each_rack(plane: ControlPlane) -> None:
 
 def test_a_drained_node_hands_its_objects_to_the_other_in_its_rack(plane: ControlPlane) -> None:
     plane.change("{sto1: 0}", "{ctl3: 0}")
-    said = plane.run("apply")
+    said = plane.run("apply", "--yes")
     assert said.code == 0, said.out + said.err
     wait_for_objects(plane, 1, 1, 0, 1)
     assert is_intact(plane, "first")

@@ -57,7 +57,7 @@ def no_failed_login(plane, context):
 
 
 def apply(plane):
-    done = plane.run("apply", plane.file, timeout_s=APPLY_S)
+    done = plane.run("apply", plane.file, "--yes", timeout_s=APPLY_S)
     assert done.code == 0, done.out + done.err
     plane.assert_no_plan()
 

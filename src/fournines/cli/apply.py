@@ -99,7 +99,7 @@ def apply(
     After changes, the invariants get up to two minutes to hold.
     A compute-only node that is unreachable or fails is skipped, and the other nodes are finished.
     It is refused while another run holds the cluster's lock, or if your secret store is outdated: see `pull`.
-    On a terminal it asks before a change that users will notice. Otherwise it warns and proceeds.
+    It asks before a change that users will notice. Without a terminal, that needs `--yes` or a saved plan.
 
     Exit code 0: applied and healthy; 1: an error, a skipped node or a failing invariant; 130: interrupted.
 
@@ -114,4 +114,4 @@ def apply(
     opened.tell_warnings()
     return bring_about(opened, via, ssh_config, as_json=as_json, saved=saved.plan if saved else None,
                        verbose=verbose, preflight=not no_preflight, overview=True,
-                       ask=not yes and saved is None and sys.stdin is not None and sys.stdin.isatty())
+                       ask=not yes and saved is None)

@@ -47,7 +47,7 @@ def confirm(question: str, *, yes: bool, hint: str) -> None:
     """Ask on the terminal, unless ``yes``. Raises ``Refused`` with ``hint`` if there is no terminal."""
     if yes:
         return
-    if not sys.stdin.isatty():
+    if sys.stdin is None or not sys.stdin.isatty():
         raise Refused("cannot ask for confirmation: stdin is not a terminal", hint=hint)
     typer.confirm(question, abort=True, err=True)
 

@@ -61,7 +61,7 @@ def bring_about(opened: Opened, via: Via, ssh_config: Path | None, *, as_json: b
             review(question.plan)
         for finding in accepted:
             print(f"{finding.severity}: {finding.as_lines()}", file=sys.stderr)
-        confirm("Apply these changes?", yes=False, hint="add --yes")
+        confirm("Apply these changes?", yes=False, hint="to accept the changes above, add --yes")
         if opened.file.read_bytes() != content:
             raise PlanStale(f"{opened.file} has changed meanwhile, so nothing was done", hint="apply again")
 

@@ -117,7 +117,7 @@ def test_a_change_to_one_key_finishes_or_is_refused_before_its_first_step(machin
         section[path[-1]] = value
     yaml.dump(data, text)
     machines.file.write_text(text.getvalue())
-    if apply("--json") == 0:
+    if apply("--json", "--yes") == 0:
         assert plan() == 0
     else:
         assert machines.writes() == []
@@ -128,7 +128,7 @@ def test_the_model_fails_like_a_real_cluster_without_the_stop(machines, monkeypa
         modelled(each, 1.0) if each.name == "api" else modelled(each) for each in LAYERS))
     monkeypatch.setattr(changes.Changes, "stopping", lambda *_: None)
     machines.change(OLD, NEW)
-    assert apply("--json") == 1
+    assert apply("--json", "--yes") == 1
     assert "model.reaches is false" in said(capsys).lower()
 
 
@@ -151,14 +151,14 @@ def test_a_failed_move_is_finished_or_undone(machines, capsys, then) -> None:
     machines.change(OLD, NEW)
     machines.nodes["ctl2"].script(lambda each: isinstance(each, Unit) and each.act == "start"
                                   and each.unit == "keystone.service", Failed("no memory"))
-    assert apply("--json") == 1
+    assert apply("--json", "--yes") == 1
     machines.node("ctl2")
     machines.change(NEW, then)
     capsys.readouterr()
     assert plan("--json") == 2
     [warning] = json.loads(capsys.readouterr().out)["disruptive"]
     assert f"to {then}" in warning["summary"]
-    assert (apply("--json"), plan()) == (0, 0)
+    assert (apply("--json", "--yes"), plan()) == (0, 0)
 
 
 def test_a_removed_service_stops_and_can_come_back(machines) -> None:
@@ -167,10 +167,10 @@ def test_a_removed_service_stops_and_can_come_back(machines) -> None:
         return {(unit.active, unit.enabled) for unit in units}
 
     machines.change("[keystone, glance]", "[keystone]")
-    assert (apply("--json"), states()) == (0, {("inactive", "disabled")})
+    assert (apply("--json", "--yes"), states()) == (0, {("inactive", "disabled")})
     assert any('[["image", "RegionOne"]]' in getattr(each, "stdin", "") for each in machines.writes())
     machines.change("[keystone]", "[keystone, glance]")
-    assert (apply("--json"), states()) == (0, {("active", "enabled")})
+    assert (apply("--json", "--yes"), states()) == (0, {("active", "enabled")})
 
 
 def test_on_a_terminal_a_disruptive_change_needs_consent(machines, monkeypatch) -> None:
@@ -188,6 +188,19 @@ def test_on_a_terminal_a_disruptive_change_needs_consent(machines, monkeypatch) 
     machines.change("[keystone, glance]", "[keystone]")
     answering("")
     assert apply("--yes") == 0
+
+
+@pytest.mark.parametrize("stdin", [io.StringIO("y\n"), None], ids=["pipe", "closed"])
+@pytest.mark.parametrize("flags", [(), ("--json",)])
+def test_without_a_terminal_a_disruptive_change_needs_yes(machines, monkeypatch, capsys, stdin,
+                                                          flags) -> None:
+    monkeypatch.setattr("sys.stdin", stdin)
+    machines.change(OLD, NEW)
+    assert apply(*flags) == 1
+    refusal = said(capsys)
+    assert "the APIs stop" in refusal
+    assert "add --yes" in refusal
+    assert machines.writes() == []
 
 
 @pytest.mark.parametrize("command", ["apply", "plan"])

@@ -17,7 +17,7 @@ OLD, NEW = "192.168.42.101", "192.168.42.111"
 
 def applied(plane: ControlPlane) -> str:
     """Apply, which ends by checking every invariant. Returns its warnings."""
-    said = plane.run("apply", plane.file)
+    said = plane.run("apply", plane.file, "--yes")
     assert said.code == 0, said.out + said.err
     plane.assert_no_plan()
     return said.err

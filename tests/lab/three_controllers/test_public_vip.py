@@ -37,5 +37,5 @@ def test_the_public_vip_serves_the_apis_and_nothing_else(plane):
     before = plane.file.read_text()
     add_and_check_public_vip(plane)
     plane.file.write_text(before)
-    assert plane.run("apply", plane.file).code == 0
+    assert plane.run("apply", plane.file, "--yes").code == 0
     assert plane.owners(PUBLIC, NODES) == []
