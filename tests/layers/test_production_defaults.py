@@ -1,5 +1,6 @@
 """Defaults and checks that only matter on real hosts, or after months."""
 
+import base64
 import json
 import os
 import re
@@ -14,8 +15,10 @@ from fournines.api.context import open_cluster
 from fournines.artifacts import ini
 from fournines.blueprint.snapshot import Snapshot, Unreadable
 from fournines.cluster.rules import advice
+from fournines.engine import graph
 from fournines.engine.planner import make_plan
 from fournines.engine.steps.desired_state import PACKAGES
+from fournines.errors import ClusterFileError
 from fournines.layers.api.housekeeping import name_servers, purge
 from fournines.layers.config import replaced_options
 from fournines.layers.host import disks
@@ -136,12 +139,69 @@ def run_purge(folder, *services, **env):
     ({"ARCHIVE": "3"}, 1, 2), ({"ARCHIVE": "255"}, 1, 2), ({"PURGE": "1"}, 1, 3), ({"GLANCE": "1"}, 1, 3),
     ({"KEEP_DAYS": "0"}, 2, 0), ({"KEEP_DAYS": "-5"}, 2, 0), ({"KEEP_DAYS": "1 week"}, 2, 0)])
 def test_the_purge_tells_failures_from_novas_other_exit_codes(tmp_path, env, code, calls):
-    status, made = run_purge(tmp_path, **env)
+    status, made = run_purge(tmp_path, **{"KEEP_DAYS": "90", **env})
     assert (status, len(made)) == (code, calls)
 
 
 def test_aodh_expires_its_history_with_its_own_command(tmp_path):
     assert run_purge(tmp_path, "aodh") == (0, ["-u aodh -- aodh-expirer"])
+
+
+def test_without_a_period_no_deleted_row_is_purged(tmp_path):
+    services = ("keystone", "glance", "cinder", "heat", "masakari", "barbican", "nova")
+    assert run_purge(tmp_path, *services) == (0, ["-u keystone -- keystone-manage trust_flush"])
+
+
+def keeping(days):
+    return "\n  api:\n", f"\n  api:\n    keep_deleted_days: {days}\n"
+
+
+def own_period(text):
+    return purge.parse_own_period(text and {"content": base64.b64encode(text.encode()).decode()})
+
+
+def test_every_controller_gets_the_period_of_the_cluster_file(tmp_path):
+    blueprint = compiled(tmp_path, keeping(400))
+    for node in CONTROLLERS:
+        unit = content(blueprint, node, f"/etc/systemd/system/{purge.UNIT}")
+        assert "\nEnvironment=KEEP_DAYS=400\n" in unit
+        assert purge.OWN_FILE not in unit
+
+
+def test_a_controllers_own_period_counts_and_is_reported_until_the_cluster_file_has_one(blueprint):
+    unit = content(blueprint, "ctl1", f"/etc/systemd/system/{purge.UNIT}")
+    assert f"\nEnvironmentFile=-{purge.OWN_FILE}\n" in unit
+    values = {node: {purge.OWN_PERIOD: own_period("KEEP_DAYS=400" if node == "ctl2" else None)}
+              for node in CONTROLLERS}
+    found = evaluated(blueprint, "period of its own", values)
+    assert (found.truth, found.because.partition(":")[0]) == (False, "ctl2")
+
+
+def test_the_key_never_shortens_a_controllers_own_period(tmp_path):
+    blueprint = compiled(tmp_path, keeping(400))
+    check = blueprint.step("api: check that the purge's period gets no shorter")
+    allowed = {None: True, "KEEP_DAYS=400\n": True, "#KEEP_DAYS=900\nKEEP_DAYS=30\n": True,
+               "KEEP_DAYS=401": False, 'KEEP_DAYS=30\n  KEEP_DAYS = "900"\n': False}
+    assert {text: check.only_if.evaluate(Snapshot({"ctl1": {purge.OWN_PERIOD: own_period(text)}}, {}),
+                                         "ctl1").truth for text in allowed} == allowed
+    writing = [step.name for step in blueprint.steps if any(
+        getattr(each, "path", "").endswith((purge.UNIT, purge.OWN_FILE)) for each in step.do.get("ctl1", ()))]
+    assert {check.name in graph.ancestors(blueprint.needs, name) for name in writing} == {True}
+
+
+@pytest.mark.parametrize("days", [-1, 100_000])
+def test_an_impossible_period_is_refused(tmp_path, days):
+    with pytest.raises(ClusterFileError) as refusal:
+        opened(tmp_path, keeping(days))
+    assert f"keep_deleted_days {days}" in refusal.value.findings[0].summary
+
+
+def test_a_release_without_a_purge_refuses_a_period(tmp_path):
+    text = EXAMPLE.with_name("three-controllers-zed.yaml").read_text()
+    (tmp_path / "zed.yaml").write_text(text.replace("{services: ", "{keep_deleted_days: 90, services: "))
+    with pytest.raises(ClusterFileError) as refusal:
+        open_cluster(tmp_path / "zed.yaml")
+    assert "has no purge" in refusal.value.findings[0].summary
 
 
 def test_recent_rows_are_kept(tmp_path):

@@ -173,6 +173,14 @@ def test_a_removed_service_stops_and_can_come_back(machines) -> None:
     assert (apply("--json", "--yes"), states()) == (0, {("active", "enabled")})
 
 
+def test_only_a_shorter_life_of_deleted_rows_needs_consent(machines) -> None:
+    machines.change("[keystone, glance]", "[keystone, glance], keep_deleted_days: 90")
+    assert (apply(), apply("--yes")) == (1, 0)
+    for old, new, code in (("90", "400", 0), ("400", "399", 1), ("399", "0", 0)):
+        machines.change(f"keep_deleted_days: {old}", f"keep_deleted_days: {new}")
+        assert apply() == code
+
+
 def test_on_a_terminal_a_disruptive_change_needs_consent(machines, monkeypatch) -> None:
     def answering(text: str) -> None:
         terminal = io.StringIO(text)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from ipaddress import IPv4Address
@@ -9,7 +10,7 @@ from typing import Annotated, Literal
 from urllib.parse import urlencode
 
 from fournines.blueprint.contribution import BrokerAccount, SecretKind, SecretNeed, SqlAccount
-from fournines.cluster.changes.impact import REBUILD, REMOVED, SHRINKS, Harmless, disruptive, impossible
+from fournines.cluster.changes.impact import REBUILD, REMOVED, SHRINKS, Case, Harmless, disruptive, impossible
 from fournines.cluster.topology import Cluster, Node, Stage, Vip
 from fournines.layers import backends, oslo, tls
 from fournines.layers.api.specs.limits import MOVES_STAGING, Quotas, Scratch
@@ -40,6 +41,9 @@ _PROVIDER = disruptive("its users can no longer log in, but their application cr
                        "run openstack domain set --disable", REMOVED)
 _S3 = disruptive("S3 clients are refused", case=REMOVED)
 _NAME_SERVERS = disruptive("the NS records of all zones change", "update the delegations in the parent zones")
+_PURGED = disruptive("the next purge removes for good the rows that were deleted longer ago, and usage "
+                     "reports then omit them", case=Case(
+                         "setting or lowering it", lambda edit: 0 < edit.after < (edit.before or math.inf)))
 UPLOAD_MIB = 1024
 
 
@@ -68,6 +72,7 @@ class ApiSettings:
     images: Harmless[Mapping[str, Image]] = field(default_factory=dict)
     quotas: Harmless[Quotas | None] = None
     scratch: Annotated[Scratch | None, MOVES_STAGING] = None
+    keep_deleted_days: Annotated[int, _PURGED] = 0
 
 
 def spec_of(cluster: Cluster) -> ApiSettings:

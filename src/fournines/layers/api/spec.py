@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Annotated, Literal
 from fournines.cluster.changes.impact import NEEDED, SHRINKS, disruptive
 from fournines.cluster.document import Problem
 from fournines.cluster.notation import FQDN_PATTERN, LABEL_PATTERN, Wrong, shown
-from fournines.distros import Distro
+from fournines.distros import PLATFORMS, Distro
 from fournines.layers.api.services import SERVICES, descriptions
 from fournines.layers.api.settings import DEFAULT_SERVICES, MOST_IMAGE_GIB, UPLOAD_MIB, ApiSettings
 from fournines.layers.api.specs.limits import Quotas
@@ -25,6 +25,7 @@ ONCE_ONLY = ("ceilometer-central",)   # two instances would record every sample 
 _SERVICE_OF = {"volume_backends": "cinder", "volume_backups": "cinder", "availability_zones": "nova",
                "s3": "swift", "name_servers": "designate", "web_download_hosts": "glance",
                "standard_flavors": "nova", "flavors": "nova", "images": "glance"}
+_MOST_DAYS = 18250   # Cinder refuses an age that reaches back before 1970
 _HOST_PATTERN = r"[a-z0-9]([a-z0-9.-]*[a-z0-9])?"
 _RETIRED = disruptive("its API and daemons stop, and it leaves the catalog. Its data stay",
                       "add it again to get it back", SHRINKS)
@@ -55,7 +56,8 @@ class ApiSpec(ApiSettings):
     standard_flavors: create the standard flavors of the Sovereign Cloud Stack. flavors: further flavors, by
     name. images: public images, by name. apply creates those that are missing, and deletes none.
     quotas: default quotas for the services that have none. scratch: bound the space that imports and
-    conversions of images take on a controller.
+    conversions of images take on a controller. keep_deleted_days: purge the rows of deleted resources after
+    this many days. Usage reports need them. 0 keeps them forever.
     """
 
     CHANGES = NEEDED
@@ -93,6 +95,11 @@ class ApiSpec(ApiSettings):
         self._check_limits()
 
     def _check_limits(self) -> None:
+        if not 0 <= self.keep_deleted_days <= _MOST_DAYS:
+            raise Wrong(f"has keep_deleted_days {self.keep_deleted_days}",
+                        f"write 1 to {_MOST_DAYS}, or leave it out to keep deleted rows forever")
+        if self.keep_deleted_days and self.pattern == "active-passive":
+            raise Wrong("has keep_deleted_days with pattern active-passive, which has no purge", "remove it")
         if self.scratch and "glance" not in self.services:
             raise Wrong("has scratch without the service glance", "remove it, or add glance")
         for key, service in (("image_gib", "glance"), ("object_gib", "swift")):
@@ -121,7 +128,11 @@ class ApiSpec(ApiSettings):
                             "Glance matches no wildcard, scheme or port")
 
     def unsupported(self, distro: Distro) -> Iterator[Problem]:
-        """A problem for each service that is not supported on the platform's release."""
+        """A problem for each service or setting that is not supported on the platform's release."""
+        purges = any(each.release.purges for each in PLATFORMS if each.release.name == distro.release)
+        if self.keep_deleted_days and not purges:
+            yield Problem(("keep_deleted_days",), f"release {distro.release} has no purge of deleted rows",
+                          "remove keep_deleted_days")
         for service in SERVICES:
             releases = [release for each in descriptions(service.name) for release in each.releases]
             if service.name in self.services and distro.release not in releases:
