@@ -6,6 +6,7 @@ from dataclasses import replace
 
 import pytest
 
+from fournines.blueprint.files import ORIGINALS
 from fournines.blueprint.predicate import Fact
 from fournines.blueprint.requests import (
     Failed,
@@ -31,7 +32,6 @@ from fournines.engine.events import (
     StepSkipped,
 )
 from fournines.engine.execute_step import DAEMON_RELOAD, Reloads
-from fournines.engine.steps.service_steps import ORIGINALS
 from fournines.nodes.fake import FakeFile, FakeNode, FakeUnit
 from store_cluster import (
     MAKE_ACCOUNT,

@@ -3,9 +3,9 @@
 import stat
 from dataclasses import replace
 
-from fournines.blueprint.files import NodeFile
-from fournines.blueprint.requests import Failed
-from fournines.engine.steps.service_steps import ORIGINALS, writes
+from fournines.blueprint.files import ORIGINALS, NodeFile
+from fournines.blueprint.requests import Failed, RemoveFile
+from fournines.engine.steps.service_steps import writes
 from nodes.asked import one, write
 
 
@@ -45,6 +45,32 @@ async def test_a_file_that_cannot_be_kept_is_not_replaced(node, tmp_path):
     originals.touch()
     assert isinstance(await one(node, keeping(path, b"ours", originals)), Failed)
     assert path.read_bytes() == b"theirs"
+
+
+async def test_the_original_comes_back_and_is_kept_again_by_the_next_write(node, tmp_path):
+    path, originals = tmp_path / "sources", tmp_path / "originals"
+    for theirs in (b"theirs", b"theirs, edited"):
+        path.write_bytes(theirs)
+        path.chmod(0o640)
+        await one(node, keeping(path, b"ours", originals))
+        await one(node, RemoveFile(str(path), str(originals)))
+        assert (path.read_bytes(), stat.S_IMODE(path.stat().st_mode)) == (theirs, 0o640)
+
+
+async def test_a_link_comes_back_and_a_new_file_goes(node, tmp_path):
+    link, new, originals = tmp_path / "link", tmp_path / "new", tmp_path / "originals"
+    link.symlink_to("nowhere")
+    for path in (link, new):
+        await one(node, keeping(path, b"ours", originals))
+        await one(node, RemoveFile(str(path), str(originals)))
+    assert (str(link.readlink()), new.exists()) == ("nowhere", False)
+
+
+async def test_a_file_whose_original_is_unknown_stays(node, tmp_path):
+    path = tmp_path / "sources"
+    path.write_bytes(b"ours")
+    assert isinstance(await one(node, RemoveFile(str(path), str(tmp_path / "originals"))), Failed)
+    assert path.read_bytes() == b"ours"
 
 
 def test_apply_keeps_originals_outside_its_own_directories():

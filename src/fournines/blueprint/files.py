@@ -6,6 +6,9 @@ import hashlib
 from dataclasses import dataclass, field
 from functools import lru_cache
 
+ORIGINALS = "/var/lib/fournines/originals"
+"""Keeps what was at a path before Fournines first wrote it."""
+
 
 @lru_cache(maxsize=256)
 def digest(content: bytes) -> str:

@@ -127,9 +127,11 @@ class RemoveFile(Request):
 
     verb: ClassVar[str] = "remove_file"
     path: str
+    originals: str = ""
+    """That of its ``WriteFile``, to put back what was there before. It fails if that is not recorded."""
 
     def describe(self) -> str:
-        return f"remove {self.path}"
+        return f"restore {self.path} from {self.originals}" if self.originals else f"remove {self.path}"
 
 
 @dataclass(frozen=True, slots=True)

@@ -44,6 +44,9 @@ class Layer:
     after_change: Callable[[Site, Sequence[Cluster]], Work] | None = None
     """Further steps of an apply, given the former files that nodes may still run with. Their ``needs`` may
     name any step."""
+    leftovers: Callable[[Cluster], Work] | None = None
+    """The first steps of an apply, even if the file lacks the layer: they take away what the nodes still have
+    of a setting that is off. The nodes' state decides, so one that was away catches up later."""
 
 
 def lifecycles(cluster: Cluster, layers: Iterable[Layer]) -> dict[str, Lifecycle]:

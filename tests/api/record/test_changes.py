@@ -17,12 +17,14 @@ from ruamel.yaml import YAML
 from cli.test_apply import run
 from fournines.api.context import Opened
 from fournines.api.record import applied, changes
-from fournines.blueprint.requests import Failed, Unit
+from fournines.blueprint.files import ORIGINALS
+from fournines.blueprint.requests import Failed, RemoveFile, Unit
 from fournines.cluster.file import version_of
 from fournines.cluster.timers import derive
 from fournines.engine.observe import consulted_by
 from fournines.lab.paths import Paths
-from fournines.layers import LAYERS, SPECS
+from fournines.layers import LAYERS, SPECS, firewall
+from fournines.layers.host import apt
 from fournines.nodes.fake import FakeFile, FakeNode
 from layers.test_departure import blueprint_of, site_of
 from modelled_cluster import Machines, modelled
@@ -171,6 +173,39 @@ def test_a_removed_service_stops_and_can_come_back(machines) -> None:
     assert any('[["image", "RegionOne"]]' in getattr(each, "stdin", "") for each in machines.writes())
     machines.change("[keystone]", "[keystone, glance]")
     assert (apply("--json", "--yes"), states()) == (0, {("active", "enabled")})
+
+
+def test_a_removed_firewall_leaves_nothing_and_goes_first(machines, capsys) -> None:
+    line = next(each for each in machines.file.read_text().splitlines(True) if each.startswith("  firewall:"))
+    machines.change(line, "")
+    machines.change("recover_within: ", "recover_within: 1")
+    assert plan() == 2
+    assert f"wave 1 firewall: stop and disable {firewall.UNIT}" in said(capsys)
+    assert (apply(), apply("--yes"), plan()) == (1, 0, 0)
+    for node in machines.nodes.values():
+        unit = node.units[firewall.UNIT]
+        assert (unit.active, unit.enabled) == ("inactive", "disabled")
+        assert not node.files.keys() & {firewall.RULESET, firewall.SCRIPT, firewall.UNIT_FILE}
+    machines.change("\nlayers:\n", f"\nlayers:\n{line}")
+    assert apply() == 0
+    assert {node.units[firewall.UNIT].active for node in machines.nodes.values()} == {"active"}
+
+
+def test_the_files_of_a_mirror_and_a_proxy_go_even_if_the_record_knows_neither(machines) -> None:
+    before = machines.file.read_text()
+    machines.change("host: {}", "host: {mirror: 'http://mirror/debian', proxy: 'http://proxy:3128'}")
+    assert (apply(), plan()) == (0, 0)
+    machines.file.write_text(before)
+    for node in machines.nodes.values():
+        del node.files[applied.FILE]
+    machines.nodes["ctl2"].files[apt.SOURCES] = FakeFile(b"# the operator's own\n")
+    machines.writes()
+    assert (apply(), plan()) == (0, 0)
+    restored = [RemoveFile(path, ORIGINALS) for path in (apt.SOURCES, apt.SOURCES_LIST)]
+    removals = {name: {each for each in node.asked if isinstance(each, RemoveFile)}
+                for name, node in machines.nodes.items()}
+    assert removals["ctl1"] == {*restored, RemoveFile(apt.PROXY)}
+    assert removals["ctl2"] == {restored[1], RemoveFile(apt.PROXY)}
 
 
 def test_only_a_shorter_life_of_deleted_rows_needs_consent(machines) -> None:

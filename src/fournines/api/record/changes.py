@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from fournines import layers
 from fournines.api.record import applied, releases
+from fournines.blueprint.operation import Work
 from fournines.blueprint.predicate import All, Either, Evaluation
 from fournines.blueprint.requests import Run
 from fournines.blueprint.steps import Gate, On, Step
@@ -82,16 +83,18 @@ class Changes:
                        disruptive=self.disruptive if plan.waves else ())
 
     def completed(self, blueprint: Blueprint, opened: Opened, store: SecretStore) -> Blueprint:
-        """The blueprint with the layers' steps that clear away what the former files had."""
-        if not self.former:
-            return blueprint
-        site = opened.site(store)
-        works = [layer.after_change(site, self.former) for layer in chosen(opened.cluster, layers.LAYERS)
-                 if layer.after_change]
-        steps = {step.name: step for step in (*blueprint.steps, *(s for work in works for s in work.steps))}
+        """The blueprint with the layers' steps that clear away what the cluster file no longer has."""
+        first = sum((layer.leftovers(opened.cluster) for layer in layers.LAYERS if layer.leftovers), Work())
+        rest = Work(blueprint.steps, blueprint.probes)
+        if self.former:
+            site = opened.site(store)
+            rest = sum((layer.after_change(site, self.former)
+                        for layer in chosen(opened.cluster, layers.LAYERS) if layer.after_change), rest)
+        whole = first.then(rest)
+        steps = {step.name: step for step in whole.steps}
         order = graph.levels({name: step.needs for name, step in steps.items()})
         return replace(blueprint, steps=tuple(steps[name] for wave in order for name in wave),
-                       probes=(*blueprint.probes, *(probe for work in works for probe in work.probes)))
+                       probes=whole.probes)
 
     def stopping(self, blueprint: Blueprint, opened: Opened, store: SecretStore) -> Blueprint | None:
         """What must run before the blueprint if a VIP moves.

@@ -18,7 +18,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Self
 
-from fournines.blueprint.files import NodeDirectory, NodeFile
+from fournines.blueprint.files import ORIGINALS, NodeDirectory, NodeFile
 from fournines.blueprint.predicate import All, Either, Not, Predicate, Surely, unless_false
 from fournines.blueprint.requests import MakeDirectory, RemoveFile, Request, Run, Unit, WriteFile
 from fournines.blueprint.steps import (
@@ -44,7 +44,6 @@ from fournines.engine.steps.desired_state import (
 )
 
 STAMPS = "/var/lib/fournines/started"
-ORIGINALS = "/var/lib/fournines/originals"
 _OWN_FILES = ("/etc/fournines/", "/usr/lib/fournines/", "/var/lib/fournines/")
 _UNIT_FILES = ("/etc/systemd/system/", "/usr/lib/systemd/system/", "/lib/systemd/system/")
 

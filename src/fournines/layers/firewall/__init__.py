@@ -6,14 +6,18 @@ from fournines.artifacts import systemd
 from fournines.blueprint import unit_active
 from fournines.blueprint.contribution import Contribution, Exchange, Invariant
 from fournines.blueprint.files import NodeDirectory, NodeFile
+from fournines.blueprint.operation import Work
 from fournines.blueprint.predicate import Fact, OnEvery, Test
 from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.steps import Gate, OnChange, Service
+from fournines.cluster.topology import Cluster
 from fournines.layers.firewall import ruleset
 from fournines.layers.firewall.spec import FirewallSpec
 from fournines.layers.layer import Layer, Site
+from fournines.layers.leftovers import withdraw
 from fournines.layers.lifecycle import Lifecycle, Skip, Upgrade
+from fournines.layers.retired_units import retire
 from fournines.layers.shipped_library import script
 
 UNIT = "fournines-firewall.service"
@@ -68,6 +72,15 @@ def _parse_state(reply: JsonValue) -> str:
     return printed.strip()
 
 
+def _leftovers(cluster: Cluster) -> Work:
+    """A table that is no longer updated would keep new nodes out. Stopping the unit deletes it."""
+    if "firewall" in cluster.layers:
+        return Work()
+    nodes = tuple(node.name for node in cluster.nodes)
+    files = sum((withdraw("firewall", path, nodes) for path in (RULESET, SCRIPT, UNIT_FILE)), Work())
+    return retire("firewall", (UNIT,), nodes).then(files)
+
+
 def _lifecycle() -> Lifecycle:
     return Lifecycle(
         drain=Skip("it has no role"),
@@ -81,4 +94,4 @@ def _lifecycle() -> Lifecycle:
 
 # Every other layer comes after it, so a new node or port is admitted before it is used.
 LAYER = Layer("firewall", FirewallSpec, after=(), exchange=lambda cluster, timers: Exchange(),
-              contribute=_contribute, lifecycle=_lifecycle)
+              contribute=_contribute, lifecycle=_lifecycle, leftovers=_leftovers)

@@ -10,8 +10,7 @@ from fournines.cluster.changes.impact import REMOVED, SHRINKS, disruptive
 from fournines.cluster.notation import Wrong, shown
 
 _CLOSED = disruptive("that client can open no more connections", case=SHRINKS)
-_LEFT = disruptive("the table stays, and would keep new nodes out",
-                   "run systemctl disable --now fournines-firewall.service on each node", REMOVED)
+_OPEN = disruptive("the table is deleted, so any host can connect to the back ends' ports", case=REMOVED)
 
 
 @dataclass(frozen=True, slots=True)
@@ -24,7 +23,7 @@ class FirewallSpec:
     api_clients: may use the internal API endpoints, as the management network always may.
     metrics_clients: may read the Prometheus endpoints of HAProxy and RabbitMQ."""
 
-    CHANGES = _LEFT
+    CHANGES = _OPEN
 
     backend_clients: Annotated[tuple[str, ...], _CLOSED] = ()
     api_clients: Annotated[tuple[str, ...], _CLOSED] = ()

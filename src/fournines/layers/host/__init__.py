@@ -79,4 +79,5 @@ def _lifecycle() -> Lifecycle:
 
 
 LAYER = Layer("host", HostSpec, after=("firewall",), exchange=exchange, contribute=contribute,
-              ports=ports.ports, lifecycle=_lifecycle, after_change=logs.after_change)
+              ports=ports.ports, lifecycle=_lifecycle, after_change=logs.after_change,
+              leftovers=apt.leftovers)

@@ -6,8 +6,11 @@ from collections.abc import Iterator
 
 from fournines.artifacts.document import notice
 from fournines.blueprint.files import NodeFile
+from fournines.blueprint.operation import Work
+from fournines.cluster.topology import Cluster
 from fournines.distros import Distribution
 from fournines.layers.host.spec import HostSpec
+from fournines.layers.leftovers import withdraw
 
 # Debian's installer writes the first, and its cloud images have the second.
 SOURCES_LIST, SOURCES = "/etc/apt/sources.list", "/etc/apt/sources.list.d/debian.sources"
@@ -18,6 +21,14 @@ _SECURITY = "http://security.debian.org/debian-security"
 def files(spec: HostSpec, distro: Distribution) -> tuple[NodeFile, ...]:
     """Nothing without a mirror or a proxy. Other files in sources.list.d stay in use."""
     return (*_sources(spec, distro.codename), *_proxy(spec))
+
+
+def leftovers(cluster: Cluster) -> Work:
+    """Without a mirror the nodes get their former sources back, and without a proxy they use none."""
+    spec, nodes = cluster.spec(HostSpec) or HostSpec(), tuple(node.name for node in cluster.nodes)
+    sources = () if spec.mirror else (SOURCES, SOURCES_LIST)
+    return sum((withdraw("host", path, nodes, replaces=True) for path in sources),
+               Work() if spec.proxy else withdraw("host", PROXY, nodes))
 
 
 def _sources(spec: HostSpec, codename: str) -> Iterator[NodeFile]:

@@ -165,8 +165,33 @@ def make_directory(batch: Batch, path: str, mode: int, owner: str, group: str) -
     return {"changed": True}
 
 
-def remove_file(batch: Batch, path: str) -> Facts:
+def restore_original(path: str, originals: str) -> None:
+    """Undo the writes since ``keep_original``. Its record goes last, and the next write makes a new one."""
+    copy, absent = originals + path, f"{originals}/{ABSENT}{path}"
+    directory, name = os.path.split(path)
+    temporary = os.path.join(directory, f".{name[:200]}.fournines-{os.getpid()}")
+    if os.path.islink(copy):
+        os.symlink(os.readlink(copy), temporary)
+        os.rename(temporary, path)
+    elif os.path.isfile(copy):
+        with open(copy, "rb") as file:
+            seen = os.fstat(file.fileno())
+            replace(path, temporary, file.read(), stat.S_IMODE(seen.st_mode), seen.st_uid, seen.st_gid)
+    elif os.path.lexists(absent):
+        with contextlib.suppress(FileNotFoundError):
+            os.unlink(path)
+    else:
+        raise Refusal(f"{originals} does not have the original of {path}; write that file yourself")
+    sync_directory(directory)
+    os.unlink(copy if os.path.lexists(copy) else absent)
+
+
+def remove_file(batch: Batch, path: str, originals: str = "") -> Facts:
     absolute(path)
+    if originals:
+        with WRITING:
+            restore_original(path, originals)
+        return {"changed": True}
     try:
         os.unlink(path)
     except (FileNotFoundError, NotADirectoryError):
