@@ -87,3 +87,8 @@ def test_enabling_waits_for_nova_and_keeps_an_operators_decision(apis, reason, m
     apis.refusals = [400, 400]
     apis.records().enable("cmp1")
     assert apis.sent == [("PUT", "/os-services/cmp1", {"forced_down": False, **more})]
+
+
+def test_only_the_evacuations_that_nova_will_clean_up_count(apis):
+    apis.lists["migrations"] = [{"status": each} for each in ("done", "accepted", "completed", "error")]
+    assert apis.records().evacuations("cmp1") == 2

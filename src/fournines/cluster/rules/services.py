@@ -42,8 +42,7 @@ def incomplete_services(cluster: Cluster) -> Iterator[Problem]:
                       "add firewall: {} under layers")
     if cluster.remote_nodes and cluster.specs.compute.disks == "local":
         yield Problem(("layers", "compute", "disks"), "instance recovery cannot bring back a local disk: it "
-                      "rebuilds such an instance from its image, and only its volumes keep their data. "
-                      "node resume then deletes the former disk, even if it is intact",
+                      "rebuilds such an instance from its image, and only its volumes keep their data",
                       "boot the instances that matter from volumes, or write disks: ceph")
     for name, domain in api.ldap_domains.items():
         if not domain.is_encrypted:

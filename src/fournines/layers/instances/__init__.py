@@ -15,7 +15,7 @@ from fournines.blueprint.steps import Gate, On, Service, Step, files_of, restart
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
 from fournines.layers import remote_nodes
-from fournines.layers.instances import artifacts, health, maintenance, ports, rules
+from fournines.layers.instances import artifacts, health, local_disks, maintenance, ports, rules
 from fournines.layers.instances.artifacts import AGENT, RECORDS
 from fournines.layers.instances.spec import InstancesSpec
 from fournines.layers.layer import Layer, Site
@@ -62,8 +62,8 @@ def _contribute(site: Site) -> Contribution:
                **{node.name: artifacts.on_compute(site, node) for node in site.cluster.remote_nodes}},
         services=(Service(artifacts.UNIT, computes, (artifacts.DROP_IN,),
                           Gate(Fact(health.RUNS), _READY_S)),),
-        steps=_steps(site), probes=health.probes(site), invariants=health.invariants(site),
-        members=(health.members(site),))
+        steps=_steps(site), probes=(*health.probes(site), *local_disks.probes(site)),
+        invariants=(*health.invariants(site), *local_disks.invariants(site)), members=(health.members(site),))
 
 
 def _lifecycle() -> Lifecycle:

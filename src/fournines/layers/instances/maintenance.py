@@ -9,12 +9,13 @@ from fournines.blueprint.operation import Work
 from fournines.blueprint.predicate import All, Answers, Fact, Not, OnAny, Predicate, Surely, Test
 from fournines.blueprint.requests import Run
 from fournines.blueprint.steps import Gate, On, Step, start_of
-from fournines.layers.instances import health
+from fournines.layers.instances import health, local_disks
 from fournines.layers.instances.artifacts import BANS, RECORDS, UNIT
 from fournines.layers.layer import Site
 from fournines.layers.remote_nodes import CONNECTED_S, RECORDED, STATES, OfCompute, connection_of
 
 _SEEN_S, _ENABLED_S = 120.0, 420.0
+_WHY_CONNECT = "it is watched again, and nova-compute may start"
 _PROBE_OF = {BANS: STATES, RECORDS: RECORDED}
 
 
@@ -69,17 +70,10 @@ def end_recovery(site: Site, node: str) -> Work:
     return no_recovery_due(site, node).then(close).then(end_maintenance)
 
 
-def _why_connect(site: Site) -> str:
-    why = "it is watched again, and nova-compute may start"
-    if site.cluster.specs.compute.disks == "local":
-        why += ", which deletes the local disks of evacuated instances"
-    return why
-
-
 def reconnect(site: Site, node: str) -> Work:
     """Let Pacemaker connect to a drained or fenced compute."""
     return end_recovery(site, node).then(_step(
-        site, f"let Pacemaker connect to {node}", _why_connect(site), (BANS, "lift", node),
+        site, f"let Pacemaker connect to {node}", _WHY_CONNECT, (BANS, "lift", node),
         done=_has(site, node, STATES, "ban", ""), only_if=health.NoRecoveryDue(site.controllers, node)))
 
 
@@ -87,7 +81,7 @@ def connect_replaced(site: Site, node: str) -> Step:
     """Lift the ban of a replaced compute once pacemaker-remote runs there. Pacemaker fences a node that
     refuses the connections of all members. A newly added compute has no ban."""
     lifted = Not(Surely(_has(site, node, STATES, "ban", "drained")))
-    (step,) = _step(site, connection_of(node).removeprefix("instances: "), _why_connect(site),
+    (step,) = _step(site, connection_of(node).removeprefix("instances: "), _WHY_CONNECT,
                     (BANS, "lift", node), done=lifted, only_if=OnAny((node,), Fact(health.RUNS)),
                     refusal=f"read journalctl -u {UNIT} on {node}").steps
     return replace(step, needs=(start_of("instances", UNIT),))
@@ -108,4 +102,5 @@ def resume(site: Site, node: str) -> Work:
     watched = health.Watched(site.controllers)
     wait = Step(f"instances: wait until Pacemaker watches {node}", On.EACH, {node: ()},
                 "only then is it fenced if it fails", unless=watched, until=Gate(watched, CONNECTED_S))
-    return reconnect(site, node).then(Work((wait,))).then(enable(site, node))
+    returning = reconnect(site, node).then(Work((wait,))).then(enable(site, node))
+    return local_disks.kept_during(site, node, returning)

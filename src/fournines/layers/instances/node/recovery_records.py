@@ -5,6 +5,7 @@
     register               make the computes the hosts of the failover segment
     report NODE=TIME...    have computes evacuated that were fenced at those times
     end-maintenance NODE   let Masakari accept notifications of the compute again
+    evacuations NODE       print the number of evacuated instances that nova-compute has yet to remove there
     enable NODE            undo what the recovery did to its compute service in Nova
 """
 
@@ -23,6 +24,7 @@ from fournines.layers.node.openstack_rest import Json, Refusal, ask, cached_logi
 SETTINGS, TOKEN_CACHE = Path("/etc/fournines/instance-recovery.json"), Path("/run/fournines/masakari.token")
 SEGMENT = "fournines"
 UNFINISHED = ("new", "running", "error")   # Masakari repeats a recovery once after an error
+TO_CLEAN_UP = ("accepted", "pre-migrating", "done")   # as in Nova's _destroy_evacuated_instances
 CLEANED_UP_S, POLL_S = 300.0, 3.0
 
 
@@ -124,6 +126,11 @@ class Records:
         if host := self._hosts().get(node):
             self._masakari("PUT", f"{self._segment}/{host['uuid']}", {"host": {"on_maintenance": False}})
 
+    def evacuations(self, node: str) -> int:
+        """nova-compute marks each as completed after it has deleted the instance's disks."""
+        listed = self._nova("GET", f"/os-migrations?migration_type=evacuation&source_compute={node}")
+        return sum(each["status"] in TO_CLEAN_UP for each in listed["migrations"])
+
     def enable(self, node: str) -> None:
         """Nova refuses until nova-compute has started and removed its copies of the evacuated instances. A
         service that an operator disabled stays so."""
@@ -150,6 +157,8 @@ def main(command: str, *arguments: str) -> None:
         records = Records(settings, cached_login(settings["login"], TOKEN_CACHE)[0])
         if command == "facts":
             print(json.dumps(records.facts()))
+        elif command == "evacuations":
+            print(records.evacuations(*arguments))
         elif command == "register":
             records.register()
         elif command == "report":
