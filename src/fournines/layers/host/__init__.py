@@ -20,6 +20,7 @@ from fournines.layers.host import (
     logs,
     maintenance,
     ports,
+    security,
     trust,
     unattended,
     unfinished_rotation,
@@ -60,11 +61,11 @@ def contribute(site: Site) -> Contribution:
                     unless=health.kernel_as(kernel)), *secure.steps, unattended.step(nodes)),
         probes=(*health.probes(site.cluster, kernel), *secure.probes, *interfaces.probes(links),
                 drained.probe(nodes), unattended.probe(nodes), disks.probe(nodes), *forwarding.probes,
-                daemons.probe(site.controllers)),
+                daemons.probe(site.controllers), security.probe(nodes)),
         invariants=(*health.invariants(site.cluster, kernel), *secure.invariants,
                     *interfaces.invariants(links), maintenance.invariant(nodes), unattended.invariant(nodes),
                     disks.invariant(nodes), *unfinished_rotation.invariants(site), *forwarding.invariants,
-                    daemons.invariant(site.controllers)))
+                    daemons.invariant(site.controllers), security.invariant(nodes)))
 
 
 def _lifecycle() -> Lifecycle:

@@ -1,0 +1,74 @@
+"""Warn of Debian's pending security updates, from the package lists that each node has."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import dataclass
+
+from fournines.blueprint.contribution import Invariant
+from fournines.blueprint.predicate import Evaluation, OnEvery
+from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
+from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
+from fournines.findings import Severity
+from fournines.layers.shipped_library import script
+
+PROBE, INVARIANT = "host.security_updates", "no security update from Debian is pending"
+_VALID_DAYS = 7   # as the archive's own Valid-Until
+_NAMED = 5
+
+
+@dataclass(frozen=True, slots=True)
+class SecurityUpdates:
+    """What a node's lists of the security archive show."""
+
+    pending: tuple[str, ...]
+    age_days: int | None
+    """None if it has no such list."""
+
+
+def parse(reply: JsonValue) -> SecurityUpdates:
+    """Parse the output of ``security_updates.py``."""
+    try:
+        said = json.loads(str(reply["stdout"]) if isinstance(reply, dict) else "")
+        age_s = said["age_s"]
+        return SecurityUpdates(tuple(said["pending"]), None if age_s is None else age_s // 86400)
+    except (ValueError, KeyError, TypeError) as problem:
+        raise Unreadable(f"not a list of security updates: {problem}") from None
+
+
+@dataclass(frozen=True, slots=True)
+class NonePending:
+    """An outdated list can show that an update is pending, but not that none is."""
+
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
+        truth, because = _judged(snapshot.value(node, PROBE))
+        return Evaluation(truth, f"{node}: {because}", ((node, PROBE, because),))
+
+    def __str__(self) -> str:
+        return "no security update is pending"
+
+
+def _judged(found: object) -> tuple[bool | None, str]:
+    if not isinstance(found, SecurityUpdates):
+        return None, f"{PROBE}: {found}"
+    if found.pending:
+        more = len(found.pending) - _NAMED
+        return False, f"pending for {', '.join(found.pending[:_NAMED])}{f' and {more} more' * (more > 0)}"
+    if found.age_days is None:
+        return None, "apt has no list of the security archive"
+    if found.age_days > _VALID_DAYS:
+        return None, f"apt's list of the security archive is {found.age_days} days old"
+    return True, "no security update is pending"
+
+
+def probe(nodes: tuple[str, ...]) -> Probe:
+    """The script goes on standard input, so it needs no apply first."""
+    request = Run((*NODE_PYTHON, "-"), stdin=script("host", "security_updates.py").content.decode())
+    return Probe(PROBE, dict.fromkeys(nodes, request), parse, costly=True)
+
+
+def invariant(nodes: tuple[str, ...]) -> Invariant:
+    """A warning, because the cluster works without them."""
+    return Invariant(INVARIANT, OnEvery(nodes, NonePending()),
+                     "fournines upgrade --dry-run refreshes the lists, and fournines upgrade installs the "
+                     "updates", Severity.WARNING)
