@@ -72,23 +72,30 @@ def test_every_advisory_knows_the_locked_version(release):
 
 def test_what_the_lock_has_not_fixed_is_listed(tmp_path):
     assert statuses(written(tmp_path, "everything")) == {
-        "OSSN-0105": "exposed", "CVE-2026-90460": "exposed", "OSSN-0101": "exposed", "OSSN-0097": "exposed",
-        "LP-2167496": "exposed", "OSSN-0096": "protected", "CVE-2026-71196": "protected"}
+        "CVE-2026-90460": "exposed", "OSSN-0101": "exposed", "OSSN-0105": "protected",
+        "OSSN-0097": "protected", "LP-2167496": "protected",
+        "OSSN-0096": "protected", "CVE-2026-71196": "protected"}
     assert statuses(written(tmp_path, "everything", release="2026.2")) == {
-        "LP-2167496": "exposed", "OSSN-0096": "protected"}
+        "LP-2167496": "protected", "OSSN-0096": "protected"}
 
 
 @pytest.mark.parametrize(("more", "advisory", "status"), [
     ("", "OSSN-0101", "unused"),
     (NO_VERIFICATION, "OSSN-0096", "exposed"),
     ("config: {glance: {DEFAULT: {enabled_import_methods: '[web-download]'}}}", "CVE-2026-71196", "exposed"),
-    ("policies: {glance: closed.yaml}", "OSSN-0105", "protected"),
+    ("policies: {glance: open.yaml}", "OSSN-0105", "exposed"),
+    ("config: {glance: {oslo_policy: {policy_dirs: [/etc/glance/own.d]}}}", "OSSN-0105", "exposed"),
     (f"wheels: {{pins: {{keystonemiddleware: 12.0.0 {HASH}}}}}", "OSSA-2026-050", "exposed"),
     (f"wheels: {{pins: {{oslo-messaging: 17.3.0 {HASH}}}}}", "OSSN-0096", "exposed"),
     (f"wheels: {{pins: {{keystone: 29.1.1 {HASH}}}}}", "CVE-2026-90460", "unknown")])
 def test_settings_and_pins_decide(tmp_path, more, advisory, status):
-    (tmp_path / "closed.yaml").write_text('tasks_api_access: "!"\n')
+    (tmp_path / "open.yaml").write_text('tasks_api_access: "role:admin"\n')
     assert statuses(written(tmp_path, "three-controllers", more))[advisory] == status
+
+
+def test_aodh_without_its_filter_is_exposed(tmp_path):
+    file = written(tmp_path, "everything", "config: {aodh: {api: {paste_config: /etc/aodh/own.ini}}}")
+    assert statuses(file)["LP-2167496"] == "exposed"
 
 
 def test_check_names_what_is_exposed_and_keeps_its_json(tmp_path, capsys):

@@ -77,6 +77,19 @@ def test_only_json_bodies_are_accepted(gnocchi):
     assert status(gnocchi, {}, CONTENT_TYPE="text/xml") == status(gnocchi, {}, QUERY_STRING="data.a=b") == 400
 
 
+@pytest.mark.parametrize(("query", "body", "desired"), [
+    ("q.field=project_id&q.value=mine&q.field=name&q.value=project_id", {}, 201),
+    ("", {"q": [{"field": "project_id", "value": "mine"}]}, 201),
+    ("q.field=project_id&q.value=mine&q.field=project_id&q.value=theirs", {}, 400),
+    ("q.field=project_id;q.value=mine;q%2Efield=project%5Fid;q.value=theirs", {}, 400),
+    ("q[0].field=project_id&q[0].value=mine&q[1].field=project_id&q[1].value=theirs", {}, 400),
+    ("", {"q": [{"field": "project_id", "value": each} for each in ("mine", "theirs")]}, 400),
+    ("limit=1;__body__={}", {}, 400)])
+def test_a_listing_names_at_most_one_project(gnocchi, query, body, desired):
+    assert status(gnocchi, body, QUERY_STRING=query) == desired
+    assert status(gnocchi, body, QUERY_STRING=query, HTTP_X_ROLES="admin") == 201
+
+
 def test_it_follows_the_login_in_the_pipeline(tmp_path):
     blueprint = cloud(tmp_path, "gnocchi, aodh").blueprint_with_placeholders()
     assert options(blueprint, "ctl1", aodh.CONFIG)["api", "paste_config"] == aodh.PASTE

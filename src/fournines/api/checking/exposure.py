@@ -6,9 +6,12 @@ from collections.abc import Callable, Iterator, Mapping
 from enum import StrEnum
 from typing import TYPE_CHECKING, NamedTuple
 
+from fournines.layers.api.services import glance, horizon
+from fournines.layers.api.services.telemetry import aodh
 from fournines.layers.config import Options, options_in
 
 if TYPE_CHECKING:
+    from fournines.blueprint.files import NodeFile
     from fournines.cluster.topology import Cluster
     from fournines.engine.compile import Blueprint
 
@@ -85,15 +88,37 @@ def _image_download(cluster: Cluster, blueprint: Blueprint) -> Exposure:
 
 
 def _image_tasks(cluster: Cluster, blueprint: Blueprint) -> Exposure:
-    rule = cluster.policies.get("glance", {}).get("tasks_api_access")
-    if rule == "!":
-        return Exposure(Status.PROTECTED, "the policy tasks_api_access refuses every request")
-    admitted = "only administrators" if rule is None else "those whom the policy tasks_api_access admits"
-    return Exposure(Status.EXPOSED, f"{admitted} may use that API",
-                    'write tasks_api_access: "!" in a file that policies.glance names')
+    rule = glance.TASKS_RULE
+    own = cluster.policies.get("glance", {}).get(rule)
+    if own not in (None, "!"):
+        return Exposure(Status.EXPOSED, f"those whom the policy {rule} admits may use that API",
+                        "remove it from the file that policies.glance names")
+    if own is None and not all(glance.POLICIES in options.get(("oslo_policy", "policy_dirs"), ())
+                               for options in _files_with(blueprint, "glance_store")):
+        return Exposure(Status.EXPOSED, f"Glance does not read {glance.POLICIES}, so administrators may use "
+                        "that API", "add it to policy_dirs in config")
+    return Exposure(Status.PROTECTED, f"the policy {rule} refuses every request")
+
+
+def _files_at(blueprint: Blueprint, path: str) -> set[NodeFile]:
+    return {file for own in blueprint.files.values() for file in own if file.path == path}
+
+
+def _alarm_filter(cluster: Cluster, blueprint: Blueprint) -> Exposure:
+    if all(_value(options_in(file), "api", "paste_config") == aodh.PASTE
+           for file in _files_at(blueprint, aodh.CONFIG)):
+        return Exposure(Status.PROTECTED, "the filter aodh_ownership.py refuses such a request")
+    return Exposure(Status.EXPOSED, "Aodh runs without the filter aodh_ownership.py",
+                    "remove paste_config from config")
+
+
+def _rc_template(cluster: Cluster, blueprint: Blueprint) -> Exposure:
+    if _files_at(blueprint, horizon.RC_TEMPLATE):
+        return Exposure(Status.PROTECTED, "the RC file comes from a template that quotes every name")
+    return Exposure(Status.EXPOSED)
 
 
 CONDITIONS: Mapping[str, Callable[[Cluster, Blueprint], Exposure]] = {
     "broker-tls": _broker_tls, "broker-name": _broker_name, "image-download": _image_download,
-    "image-tasks": _image_tasks}
+    "image-tasks": _image_tasks, "alarm-filter": _alarm_filter, "rc-template": _rc_template}
 """By ``Advisory.condition``. Each is asked only if the cluster has an affected version."""

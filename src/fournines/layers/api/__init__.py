@@ -88,6 +88,7 @@ def _contribute(site: Site) -> Contribution:
         directories=dict.fromkeys(site.controllers, directories),
         files={node.name: (script("api", records.SCRIPT), *library("openstack_rest"), *cloud.files(site),
                            *keys, *agents, *scratch.files(site.cluster), *compute_user.files(site.cluster),
+                           *glance.policy_files(site.cluster),
                            *(() if is_active_passive else agent_check.files(site, node)),
                            *(item for service in services
                              for item in (*service.files(site, node), *service.manage_files(site))),

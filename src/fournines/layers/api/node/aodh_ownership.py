@@ -1,4 +1,5 @@
-"""A paste filter for Aodh's API that refuses an alarm on metrics that its creator may not read.
+"""A paste filter for Aodh's API that refuses an alarm on metrics that its creator may not read, and a
+listing of another project's alarms.
 
 Aodh 20 evaluates alarms as an administrator, and shows the values in their reasons. It limits only a
 top-level rule that aggregates by resources to the creator's project. So this filter asks Gnocchi with the
@@ -16,7 +17,7 @@ import urllib.error
 import urllib.request
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any
-from urllib.parse import parse_qs
+from urllib.parse import parse_qsl
 
 Application = Callable[[dict[str, Any], Any], Iterable[bytes]]
 BY_QUERY = "gnocchi_aggregation_by_resources_threshold"
@@ -49,11 +50,26 @@ def read_by(kind: object, rule: object) -> Iterator[str]:
         yield from read_by(part.get("type"), part)
 
 
+def parameters(environ: dict[str, Any]) -> list[tuple[str, str]]:
+    """WebOb also splits a query at semicolons."""
+    return parse_qsl(environ.get("QUERY_STRING", "").replace(";", "&"))
+
+
+def require_one_project(environ: dict[str, Any], body: object) -> None:
+    """Aodh checks a listing's first filter on project_id, and applies the last (LP-2167496). It takes the
+    filters from ``q.field``, ``q[N].field`` or the body."""
+    fields: list[object] = [value for key, value in parameters(environ) if key.endswith(".field")]
+    if isinstance(body, dict):
+        fields += [each.get("field") for each in body.get("q") or () if isinstance(each, dict)]
+    if fields.count("project_id") > 1:
+        raise Denied("400 Bad Request", "filter by project_id at most once")
+
+
 def body_of(environ: dict[str, Any]) -> object:
     """Aodh would also take an alarm from XML, a form or the query, which are not checked."""
     length = int(environ.get("CONTENT_LENGTH") or 0)
     is_json = environ.get("CONTENT_TYPE", "").partition(";")[0].strip() == "application/json"
-    in_query = any(key.startswith(("data", "_")) for key in parse_qs(environ.get("QUERY_STRING", "")))
+    in_query = any(key.startswith(("data", "_")) for key, _ in parameters(environ))
     if in_query or "HTTP_TRANSFER_ENCODING" in environ or length > LARGEST_BODY or (length and not is_json):
         raise Denied("400 Bad Request", "send the alarm as a JSON body of at most 1 MiB, with its length")
     content = environ["wsgi.input"].read(length) if length else b""
@@ -74,9 +90,10 @@ def require_readable(url: str, token: str) -> None:
 
 
 def check(environ: dict[str, Any], gnocchi: str) -> None:
-    """Raise ``Denied`` unless the user may read everything that the request's rules do."""
+    """Raise ``Denied`` unless the user may read everything that the request or its rules do."""
     try:
         body = body_of(environ)
+        require_one_project(environ, body)
         rules = body.items() if isinstance(body, dict) else ()
         paths = {path for key, rule in rules if key.endswith("_rule") and key != f"{BY_QUERY}_rule"
                  for path in read_by(key.removesuffix("_rule"), rule)}

@@ -26,6 +26,7 @@ from fournines.layers.shipped_library import script
 UNIT = "glance-api.service"
 CONFIG, UWSGI = "/etc/glance/glance-api.conf", "/etc/glance/fournines-uwsgi.ini"
 SCRIPT = "/usr/lib/fournines/glance_api.py"
+POLICIES, TASKS_RULE = "/etc/glance/policy.d", "tasks_api_access"
 PORT = 9292
 IMAGES, STAGING, TASKS = "/var/lib/glance/images", "/var/lib/glance/staging", "/var/lib/glance/tasks"
 IDENTITY_SECRET = "api.glance.identity"  # noqa: S105 - its name in the secret store
@@ -40,6 +41,14 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     config = NodeFile(CONFIG, ini.emit(ini.oslo(sections(site, node))).encode(), 0o640, "root", "glance",
                       secret=True)
     return (config, *server_files(site, node, _store(site)))
+
+
+def policy_files(cluster: Cluster) -> tuple[NodeFile, ...]:
+    """The deprecated tasks API imports from any URL (OSSN-0105). Imports of images do not need it.
+    oslo.policy reads the file when it changes, so it belongs to no unit."""
+    if "glance" not in settings.spec_of(cluster).services:
+        return ()
+    return (NodeFile(f"{POLICIES}/fournines.yaml", oslo.policy_text({TASKS_RULE: "!"})),)
 
 
 def _uses_uwsgi(cluster: Cluster) -> bool:
@@ -108,7 +117,7 @@ def sections(site: Site, node: Node) -> dict[str, Section]:
            for store, directory in stores.items()},
         "oslo_concurrency": {"lock_path": "/run/lock/glance"},
         "oslo_middleware": {"enable_proxy_headers_parsing": True},
-        "oslo_policy": {"policy_dirs": "/etc/glance/policy.d"},
+        "oslo_policy": {"policy_dirs": POLICIES},
         "paste_deploy": {"flavor": "keystone"},
         **oslo.key_manager(site),   # it deletes the key of an image that was made from an encrypted volume
         **{name: section for name, section in messaging.items() if name != "DEFAULT"},

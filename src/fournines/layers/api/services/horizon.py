@@ -14,11 +14,13 @@ from fournines.blueprint.contribution import SecretKind, SecretNeed
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.requests import Run
 from fournines.cluster.topology import Cluster, Node
+from fournines.distros import advisories
 from fournines.layers import backends, oslo, tls
 from fournines.layers.api import settings, units, uwsgi
 from fournines.layers.api.services.logins import openid
 from fournines.layers.api.services.service import ApiService, Database
 from fournines.layers.layer import Site
+from fournines.layers.shipped_library import script
 
 UNIT = "horizon.service"
 CONFIG, UWSGI = "/etc/openstack-dashboard/local_settings.py", "/etc/openstack-dashboard/fournines-uwsgi.ini"
@@ -26,6 +28,8 @@ PORT = 8780
 KEY_SECRET = "api.horizon.secret-key"  # noqa: S105 - its name in the secret store
 LOGIN_PAGE = "/auth/login/"
 _MANAGE = "horizon.manage"   # Django's manage.py, in ``Release.paths``
+_TEMPLATES, _RC_NAME = "/usr/lib/fournines/horizon", "fournines-openrc.sh.template"
+RC_TEMPLATE = f"{_TEMPLATES}/{_RC_NAME}"
 _OWN_MEMBER = "own_member"
 _UPLOADS = "/var/tmp"  # noqa: S108 - the unit has its own
 
@@ -47,10 +51,19 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
         NodeFile(CONFIG, text.encode(), 0o640, "root", "horizon", secret=True),
         NodeFile(UWSGI, uwsgi.emit(site, node, limited)),
         *_heat_settings(site.cluster),
+        *((script("api", RC_TEMPLATE, 0o644),) if _needs_rc_template(site.cluster) else ()),
         units.unit_file(site, UNIT, "horizon", "OpenStack Dashboard",
                         uwsgi.command(UWSGI, site.distribution.layout), port=PORT,
                         further={"TemporaryFileSystem": f"{_UPLOADS}:size={limit_mib}M,mode=1777"}),
     )
+
+
+def _needs_rc_template(cluster: Cluster) -> bool:
+    """Debian's packages and later wheels have the fix."""
+    wheels = cluster.platform.release.environment
+    return wheels is not None and any(
+        each.id == "OSSN-0097" and each.affects(wheels.wheel("horizon").version) is not False
+        for each in advisories.known())
 
 
 def _heat_settings(cluster: Cluster) -> tuple[NodeFile, ...]:
@@ -82,6 +95,8 @@ def _settings(site: Site, node: Node) -> dict[str, object]:
         "OPENSTACK_ENDPOINT_TYPE": "internalURL",
         "DEFAULT_SERVICE_REGIONS": {"*": spec.region},
         **_logins(site),
+        **({"ADD_TEMPLATE_DIRS": [_TEMPLATES], "OPENRC_CUSTOM_TEMPLATE": _RC_NAME}
+           if _needs_rc_template(cluster) else {}),
         **({"OPENSTACK_CINDER_FEATURES": {"enable_backup": True}} if spec.volume_backups else {}),
         "FILE_UPLOAD_TEMP_DIR": _UPLOADS,
         "TIME_ZONE": "UTC",
