@@ -38,6 +38,13 @@ def test_keystone_allows_a_domain_s_options_before_it_gets_them(blueprint):
     assert "api: restart keystone.service" in graph.ancestors(blueprint.needs, "api: create the LDAP domains")
 
 
+@pytest.mark.parametrize(("setting", "minutes"), [("", "1440"), (", membership_days: 0", "0")])
+def test_a_removed_user_keeps_roles_for_at_most_a_day_unless_the_file_says_more(tmp_path, setting, minutes):
+    provider = f"openid_connect: {{issuer: 'https://login', client_id: cloud{setting}}}"
+    blueprint = everything(tmp_path, provider).blueprint_with_placeholders()
+    assert options(blueprint, "ctl1", KEYSTONE)["federation", "default_authorization_ttl"] == minutes
+
+
 def test_groups_and_stacks_outlive_a_login(blueprint):
     assert options(blueprint, "ctl1", KEYSTONE)["federation", "default_authorization_ttl"] == "2880"
     heat = options(blueprint, "ctl1", "/etc/heat/heat.conf")

@@ -7,13 +7,16 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Annotated
 
-from fournines.cluster.changes.impact import Harmless, disruptive
+from fournines.cluster.changes.impact import Case, Harmless, disruptive
 from fournines.cluster.notation import LABEL_PATTERN, Wrong, shown
 
 _HOST = r"[A-Za-z0-9][A-Za-z0-9.-]*(:[0-9]{1,5})?"
 _CLAIM = r"[A-Za-z][A-Za-z0-9_-]*"
 _OTHER_USERS = disruptive("users and groups that get another ID lose their roles")
 _OTHER_PROVIDER = disruptive("its users get the roles of the former provider's users with the same subject")
+_SHORTER = disruptive("the application credentials and Heat stacks of users who have not logged in within "
+                      "that time lose their groups' roles",
+                      case=Case("lowering it", lambda edit: edit.after < edit.before))
 _RENAMED = disruptive("users get new accounts without roles, in a domain of the new name")
 _OWN_OPTIONS = ("url", "user", "password", "user_tree_dn", "group_tree_dn", "tls_cacertfile")
 
@@ -63,7 +66,7 @@ class OpenIdConnect:
     of those that exist in the domain. scopes: what the dashboard's login asks for.
     ca: a PEM file with the provider's CA, unless the nodes trust it already.
     membership_days: how long after a user's last login their groups still count for their application
-    credentials and Heat stacks.
+    credentials and Heat stacks, even if the provider has removed the user. With 0 they count only for logins.
     """
 
     issuer: Annotated[str, _OTHER_PROVIDER]
@@ -73,7 +76,7 @@ class OpenIdConnect:
     groups_claim: Harmless[str] = "groups"
     scopes: Harmless[tuple[str, ...]] = ("openid", "profile")
     ca: Harmless[str] = ""
-    membership_days: Harmless[int] = 7
+    membership_days: Annotated[int, _SHORTER] = 1
 
     def __post_init__(self) -> None:
         for key, value, pattern, example in (
@@ -87,8 +90,8 @@ class OpenIdConnect:
                 raise Wrong(f"has {key} {shown(value)}", f"write something like {example}")
         if "openid" not in self.scopes:
             raise Wrong("has scopes without openid", "add openid")
-        if not 1 <= self.membership_days <= 3650:
-            raise Wrong(f"has membership_days {self.membership_days}", "write 1 to 3650")
+        if not 0 <= self.membership_days <= 3650:
+            raise Wrong(f"has membership_days {self.membership_days}", "write 0 to 3650")
 
     @property
     def metadata_url(self) -> str:
