@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import configparser
 import json
+import re
 from pathlib import Path
 
 import pytest
 
 from fournines import api
 from fournines.layers.api import records
-from fournines.layers.api.services import heat
+from fournines.layers.api.services import barbican, heat
 
 EXAMPLES = Path(__file__).parents[3] / "examples"
 # From the OpenStack service types authority. Our catalog has Cinder under its alias.
@@ -46,3 +47,16 @@ def test_every_api_names_its_type_in_the_catalog(example: str) -> None:
     assert configured == catalog
     assert configured.items() <= {**TYPES, "heat-cfn": "cloudformation"}.items()
     assert "glance" in configured
+
+
+def test_only_the_users_that_move_instances_read_every_secret() -> None:
+    blueprint = api.load(EXAMPLES / "everything.yaml").blueprint_with_placeholders()
+    requests = (request for step in blueprint.steps for each in step.do.values() for request in each)
+    applied = next(request for request in requests
+                   if getattr(request, "argv", ())[-2:] == (records.SCRIPT, "apply"))
+    users = json.loads(applied.stdin)["users"]
+    readers = {user["name"] for user in users if user["role"] == barbican.READER_ROLE}
+    assert readers == {"fournines", "masakari"}
+    [policy] = (file.content.decode() for file in blueprint.files["ctl1"]
+                if file.path.startswith(barbican.POLICIES))
+    assert re.findall(r"role:([\w-]+)", policy) == [barbican.READER_ROLE]

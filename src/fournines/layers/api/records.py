@@ -16,7 +16,7 @@ from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
 from fournines.cluster.rotation import Login, Stage
 from fournines.cluster.topology import Node
 from fournines.layers.api import settings
-from fournines.layers.api.services import chosen
+from fournines.layers.api.services import barbican, chosen
 from fournines.layers.api.services.keystone import SERVICE as KEYSTONE
 from fournines.layers.api.services.service import AgentUser, ApiService, Domain
 from fournines.layers.layer import Site
@@ -193,15 +193,18 @@ def _retired(site: Site) -> list[str]:
 def _users(site: Site, former: bool, hardened: bool) -> list[Mapping[str, str]]:
     """Service users get the role service, which lets them validate tokens, unless their service needs more.
     The drill user is a plain member."""
+    has_keys = hardened and barbican.SERVICE.name in settings.spec_of(site.cluster).services
+    mover = (barbican.READER_ROLE,) if has_keys else ()
     services = [{"name": login.user, "password": login.password,
                  "project": settings.SERVICE_PROJECT, "role": role}
                 for service in chosen(site.cluster) if service.identity_secret
                 for login in site.logins(service.user, service.identity_secret)
-                for role in (service.role, *(("admin",) if service.administrator else ()))]
+                for role in (service.role, *(("admin",) if service.administrator else ()),
+                             *(mover if service.moves_instances else ()))]
     drills = {"name": DRILL_USER, "password": site.secret(DRILL_SECRET),
               "project": DRILL_PROJECT, "role": "member"}
-    own = [{"name": login.user, "password": login.password, "project": ADMIN_PROJECT, "role": "admin"}
-           for login in site.logins(OWN_USER, OWN_SECRET) if not former]
+    own = [{"name": login.user, "password": login.password, "project": ADMIN_PROJECT, "role": role}
+           for login in site.logins(OWN_USER, OWN_SECRET) if not former for role in ("admin", *mover)]
     agents = []
     for user in _agent_users(site) if hardened else ():
         for login in site.logins(user.name, user.secret):

@@ -24,9 +24,10 @@ PORT = 9311
 MASTER_KEY = "api.barbican.master-keys"
 BARBICAN_WSGI = uwsgi.Application("barbican", "barbican-api", "", PORT)
 _SECRETS = "/v1/secrets?limit=1"
-# Nova fetches a volume's key with the token of the user who migrates or evacuates the instance. This rule
-# gives an administrator no new power, because they can give themselves a role in any project.
-_POLICY = "\"secret_acl_read\": \"'read':%(target.secret.read)s or role:admin\"\n"
+READER_ROLE = "volume-key-reader"
+"""It reads every secret. Nova fetches a volume's key with the token of the user who migrates or evacuates the
+instance, so the users that do so have it."""
+_POLICY = f"\"secret_acl_read\": \"'read':%(target.secret.read)s or role:{READER_ROLE}\"\n"
 
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:

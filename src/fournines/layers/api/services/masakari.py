@@ -98,5 +98,5 @@ SERVICE = ApiService(
     unit=UNIT, agent="", port=PORT, config=CONFIG, files=files, wsgi=MASAKARI_WSGI, companions=(ENGINE_UNIT,),
     needs_layers=("messaging",), needs_services=("nova",), check_path="/", admin_check="/v1/segments?limit=1",
     databases=(Database("masakari", (_SYNC,), "db/sqlalchemy/migrations/versions"),),
-    administrator=True, identity_secret=IDENTITY_SECRET,
+    administrator=True, moves_instances=True, identity_secret=IDENTITY_SECRET,
     endpoint=Endpoint("instance-ha", "OpenStack Instance HA", "/v1"))

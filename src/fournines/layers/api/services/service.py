@@ -219,6 +219,8 @@ class ApiService:
     needs_services: tuple[str, ...] = ()
     administrator: bool = False
     """Whether its Keystone user also has the role admin, which calls to other services require."""
+    moves_instances: bool = False
+    """Whether its Keystone user evacuates instances, and so needs the keys of their volumes."""
     frontends: tuple[Frontend, ...] = ()
     registries: tuple[Registry, ...] = ()
     probes: Callable[[Site], tuple[Probe, ...]] = lambda site: ()
