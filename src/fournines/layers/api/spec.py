@@ -56,8 +56,8 @@ class ApiSpec(ApiSettings):
     standard_flavors: create the standard flavors of the Sovereign Cloud Stack. flavors: further flavors, by
     name. images: public images, by name. apply creates those that are missing, and deletes none.
     quotas: default quotas for the services that have none. scratch: bound the space that imports and
-    conversions of images take on a controller. keep_deleted_days: purge the rows of deleted resources after
-    this many days. Usage reports need them. 0 keeps them forever.
+    conversions of images take on a controller. keep_deleted_days: the days after which the rows of deleted
+    resources are purged. Usage reports need them. 0 keeps them forever.
     """
 
     CHANGES = NEEDED
