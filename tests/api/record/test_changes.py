@@ -17,12 +17,14 @@ from ruamel.yaml import YAML
 from cli.test_apply import run
 from fournines.api.context import Opened
 from fournines.api.record import applied, changes
-from fournines.blueprint.requests import Failed, Unit
+from fournines.blueprint.files import ORIGINALS
+from fournines.blueprint.requests import Failed, RemoveFile, Unit
 from fournines.cluster.file import version_of
 from fournines.cluster.timers import derive
 from fournines.engine.observe import consulted_by
 from fournines.lab.paths import Paths
-from fournines.layers import LAYERS, SPECS
+from fournines.layers import LAYERS, SPECS, firewall
+from fournines.layers.host import apt
 from fournines.nodes.fake import FakeFile, FakeNode
 from layers.test_departure import blueprint_of, site_of
 from modelled_cluster import Machines, modelled
@@ -117,7 +119,7 @@ def test_a_change_to_one_key_finishes_or_is_refused_before_its_first_step(machin
         section[path[-1]] = value
     yaml.dump(data, text)
     machines.file.write_text(text.getvalue())
-    if apply("--json") == 0:
+    if apply("--json", "--yes") == 0:
         assert plan() == 0
     else:
         assert machines.writes() == []
@@ -128,7 +130,7 @@ def test_the_model_fails_like_a_real_cluster_without_the_stop(machines, monkeypa
         modelled(each, 1.0) if each.name == "api" else modelled(each) for each in LAYERS))
     monkeypatch.setattr(changes.Changes, "stopping", lambda *_: None)
     machines.change(OLD, NEW)
-    assert apply("--json") == 1
+    assert apply("--json", "--yes") == 1
     assert "model.reaches is false" in said(capsys).lower()
 
 
@@ -151,14 +153,14 @@ def test_a_failed_move_is_finished_or_undone(machines, capsys, then) -> None:
     machines.change(OLD, NEW)
     machines.nodes["ctl2"].script(lambda each: isinstance(each, Unit) and each.act == "start"
                                   and each.unit == "keystone.service", Failed("no memory"))
-    assert apply("--json") == 1
+    assert apply("--json", "--yes") == 1
     machines.node("ctl2")
     machines.change(NEW, then)
     capsys.readouterr()
     assert plan("--json") == 2
     [warning] = json.loads(capsys.readouterr().out)["disruptive"]
     assert f"to {then}" in warning["summary"]
-    assert (apply("--json"), plan()) == (0, 0)
+    assert (apply("--json", "--yes"), plan()) == (0, 0)
 
 
 def test_a_removed_service_stops_and_can_come_back(machines) -> None:
@@ -167,10 +169,51 @@ def test_a_removed_service_stops_and_can_come_back(machines) -> None:
         return {(unit.active, unit.enabled) for unit in units}
 
     machines.change("[keystone, glance]", "[keystone]")
-    assert (apply("--json"), states()) == (0, {("inactive", "disabled")})
+    assert (apply("--json", "--yes"), states()) == (0, {("inactive", "disabled")})
     assert any('[["image", "RegionOne"]]' in getattr(each, "stdin", "") for each in machines.writes())
     machines.change("[keystone]", "[keystone, glance]")
-    assert (apply("--json"), states()) == (0, {("active", "enabled")})
+    assert (apply("--json", "--yes"), states()) == (0, {("active", "enabled")})
+
+
+def test_a_removed_firewall_leaves_nothing_and_goes_first(machines, capsys) -> None:
+    line = next(each for each in machines.file.read_text().splitlines(True) if each.startswith("  firewall:"))
+    machines.change(line, "")
+    machines.change("recover_within: ", "recover_within: 1")
+    assert plan() == 2
+    assert f"wave 1 firewall: stop and disable {firewall.UNIT}" in said(capsys)
+    assert (apply(), apply("--yes"), plan()) == (1, 0, 0)
+    for node in machines.nodes.values():
+        unit = node.units[firewall.UNIT]
+        assert (unit.active, unit.enabled) == ("inactive", "disabled")
+        assert not node.files.keys() & {firewall.RULESET, firewall.SCRIPT, firewall.UNIT_FILE}
+    machines.change("\nlayers:\n", f"\nlayers:\n{line}")
+    assert apply() == 0
+    assert {node.units[firewall.UNIT].active for node in machines.nodes.values()} == {"active"}
+
+
+def test_the_files_of_a_mirror_and_a_proxy_go_even_if_the_record_knows_neither(machines) -> None:
+    before = machines.file.read_text()
+    machines.change("host: {}", "host: {mirror: 'http://mirror/debian', proxy: 'http://proxy:3128'}")
+    assert (apply(), plan()) == (0, 0)
+    machines.file.write_text(before)
+    for node in machines.nodes.values():
+        del node.files[applied.FILE]
+    machines.nodes["ctl2"].files[apt.SOURCES] = FakeFile(b"# the operator's own\n")
+    machines.writes()
+    assert (apply(), plan()) == (0, 0)
+    restored = [RemoveFile(path, ORIGINALS) for path in (apt.SOURCES, apt.SOURCES_LIST)]
+    removals = {name: {each for each in node.asked if isinstance(each, RemoveFile)}
+                for name, node in machines.nodes.items()}
+    assert removals["ctl1"] == {*restored, RemoveFile(apt.PROXY)}
+    assert removals["ctl2"] == {restored[1], RemoveFile(apt.PROXY)}
+
+
+def test_only_a_shorter_life_of_deleted_rows_needs_consent(machines) -> None:
+    machines.change("[keystone, glance]", "[keystone, glance], keep_deleted_days: 90")
+    assert (apply(), apply("--yes")) == (1, 0)
+    for old, new, code in (("90", "400", 0), ("400", "399", 1), ("399", "0", 0)):
+        machines.change(f"keep_deleted_days: {old}", f"keep_deleted_days: {new}")
+        assert apply() == code
 
 
 def test_on_a_terminal_a_disruptive_change_needs_consent(machines, monkeypatch) -> None:
@@ -188,6 +231,19 @@ def test_on_a_terminal_a_disruptive_change_needs_consent(machines, monkeypatch) 
     machines.change("[keystone, glance]", "[keystone]")
     answering("")
     assert apply("--yes") == 0
+
+
+@pytest.mark.parametrize("stdin", [io.StringIO("y\n"), None], ids=["pipe", "closed"])
+@pytest.mark.parametrize("flags", [(), ("--json",)])
+def test_without_a_terminal_a_disruptive_change_needs_yes(machines, monkeypatch, capsys, stdin,
+                                                          flags) -> None:
+    monkeypatch.setattr("sys.stdin", stdin)
+    machines.change(OLD, NEW)
+    assert apply(*flags) == 1
+    refusal = said(capsys)
+    assert "the APIs stop" in refusal
+    assert "add --yes" in refusal
+    assert machines.writes() == []
 
 
 @pytest.mark.parametrize("command", ["apply", "plan"])
