@@ -41,6 +41,7 @@ layers:
     volume_backups: {}          # cinder-backup, into Ceph
     standard_flavors: true
     quotas: {}                  # also for images and credentials
+    keep_deleted_days: 90       # then the rows of deleted servers and volumes are purged
     scratch: {size_gib: 1, in_memory: true}   # lab; real hosts write scratch: {}
     workers: 1                  # lab
   compute:

@@ -69,6 +69,7 @@ layers:
                gnocchi, aodh, ceilometer, masakari, barbican, designate]
     volume_backups: {}          # into Ceph
     quotas: {}                  # for Glance, Swift, Barbican and others that have none
+    keep_deleted_days: 90       # then the rows of deleted servers and volumes are purged
     scratch: {}                 # bounded space for images; in a lab, {size_gib: 1, in_memory: true}
     standard_flavors: true
     s3: true                    # on Swift's port

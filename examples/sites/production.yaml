@@ -68,6 +68,7 @@ layers:
     services: [keystone, glance, placement, nova, neutron, cinder]
     standard_flavors: true
     quotas: {}
+    keep_deleted_days: 90       # then the rows of deleted servers and volumes are purged
     scratch: {}
     volume_backups: {}          # into the pool backups
   compute:

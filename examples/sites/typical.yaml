@@ -78,6 +78,7 @@ layers:
     services: [keystone, glance, placement, nova, neutron, cinder, horizon]
     volume_backups: {}
     quotas: {}
+    keep_deleted_days: 90       # then the rows of deleted servers and volumes are purged
     scratch: {}
     ldap_domains:
       corp:

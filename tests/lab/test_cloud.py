@@ -8,7 +8,6 @@ from pathlib import Path
 
 import pytest
 
-from fournines.layers.api.housekeeping import purge
 from lab.capture import FRAMES, captured
 from lab.cloud import THIRD_COMPUTE, create_instance, host_of, in_guest, openstack
 from lab.conftest import on
@@ -41,8 +40,7 @@ def test_a_second_apply_has_nothing_to_do(plane: ControlPlane) -> None:
 
 
 def test_the_purge_of_deleted_rows_succeeds(plane: ControlPlane) -> None:
-    said = on(plane.lab, "ctl2", "sh", "-c", f"echo KEEP_DAYS=90 > {purge.OWN_FILE}; "
-              f"systemctl start fournines-purge.service; rm {purge.OWN_FILE}; "
+    said = on(plane.lab, "ctl2", "sh", "-c", "systemctl start fournines-purge.service; "
               "journalctl --sync; journalctl -u fournines-purge.service -o cat -n 500; "
               "systemctl show -P Result fournines-purge.service")
     assert said.split()[-1] == "success", said

@@ -33,7 +33,7 @@ def test_the_key_takes_over_a_controllers_own_period(plane: ControlPlane) -> Non
         cleanup.callback(sql, plane, f"DELETE FROM {rows}")
         cleanup.callback(on, plane.lab, "ctl2", "rm", "-f", purge.OWN_FILE)
         on(plane.lab, "ctl2", "sh", "-c", f"echo KEEP_DAYS=400 > {purge.OWN_FILE}")
-        plane.change("\n  api:\n", "\n  api:\n    keep_deleted_days: 400\n")
+        plane.change("keep_deleted_days: 90", "keep_deleted_days: 400")
         apply(plane)
         on(plane.lab, "ctl2", "test", "!", "-e", purge.OWN_FILE)
         for node in CONTROLLERS:

@@ -7,10 +7,11 @@ from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.predicate import Fact, OnEvery
 from fournines.blueprint.snapshot import Probe
-from fournines.blueprint.steps import Gate, Service
+from fournines.blueprint.steps import Gate, Service, start_of
 from fournines.blueprint.unit_active import active
 from fournines.findings import Severity
 from fournines.layers.layer import Site
+from fournines.layers.ovn.central import DATABASES
 from fournines.layers.ovn.health import raft_nodes
 from fournines.layers.shipped_library import UNIT_STATUS, library, script
 
@@ -42,7 +43,8 @@ def services(site: Site) -> tuple[Service, ...]:
     if not _is_needed(site):
         return ()
     watched = (_UNIT_FILE, SCRIPT, UNIT_STATUS)
-    return (Service(UNIT, raft_nodes(site.cluster), watched, Gate(Fact(RUNS), _READY_S)),)
+    databases = tuple(start_of("ovn", each.unit) for each in DATABASES)
+    return (Service(UNIT, raft_nodes(site.cluster), watched, Gate(Fact(RUNS), _READY_S), needs=databases),)
 
 
 def probes(site: Site) -> tuple[Probe, ...]:
