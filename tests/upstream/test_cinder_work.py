@@ -7,6 +7,8 @@ from __future__ import annotations
 
 from textwrap import dedent
 
+import pytest
+
 from fournines.layers.api.node import daemon_jobs
 
 COVERS = ("layers/api/node/cinder_work.py", "layers/api/node/cinder_manager.py",
@@ -105,11 +107,25 @@ def test_uploads_and_deletions_of_snapshots_are_claimed_and_cleaned_up(sandbox):
         coordination.COORDINATOR.prefix += "later-"
         manager.driver.delete_snapshot = finish
         manager.do_cleanup(context, objects.CleanupRequest(service_id=ctl1))
-        assert not claims()
+        wait_until(lambda: not claims())
         import os; os._exit(0)
     """, "uploading")
     assert sandbox.sql("SELECT status FROM cinder.volumes") == [("available",)]
     assert sandbox.sql("SELECT status FROM cinder.snapshots") == [("deleted",)]
+
+
+@pytest.mark.parametrize(("backup", "expected"), [("restoring", "creating"), ("available", "error")])
+def test_the_cleanup_leaves_a_new_volume_that_a_backup_is_restored_to(sandbox, backup, expected):
+    sandbox.insert("cinder.backups", id=OTHER, volume_id=OTHER, restore_volume_id=VOLUME, status=backup,
+                   deleted=0, user_id="u", project_id="p")
+    in_cinder(sandbox, """
+        manager = start_volume_daemon(ctl1)
+        cinder.db.worker_create(context, resource_type="Volume", resource_id=VOLUME, status="creating",
+                                service_id=ctl1)
+        manager.do_cleanup(context, objects.CleanupRequest(service_id=ctl1))
+        assert not claims()
+    """, "creating")
+    assert sandbox.sql("SELECT status FROM cinder.volumes") == [(expected,)]
 
 
 def test_a_queued_request_is_passed_on_before_the_flush_succeeds(sandbox):

@@ -65,7 +65,7 @@ class Rows:
     def ask(self, probe):
         return probe.parse(self.run(probe.requests["ctl1"]))
 
-    def repair(self, busy=(), queues=(), domains=(), age_s=1.0):
+    def repair(self, busy=(), queues=(), domains=(), age_s=1.0, off=()):
         """Repair all that is stuck. Returns the reason for each that is left."""
         stuck = self.ask(facts.probe(self.site)).stuck
         candidates = self.ask(repair.candidates_probe(self.site, stuck))
@@ -76,6 +76,7 @@ class Rows:
             values[node.name] = {idleness.JOBS: units, idleness.QUEUES: queues,
                                  f"compute.domains on {node.name}": tuple(
                                      domain for domain in domains if domain.host == node.name)}
+        values |= {name: {} for name in off}
         left = {}
         for resource in stuck:
             candidate, reason = repair.choose(self.site, resource, candidates, [Snapshot(values, {})])
@@ -120,6 +121,9 @@ def test_the_watchdog_settles_only_what_names_the_controller_that_is_gone(rows):
         rows.volume(f"on-{host}", "creating")
         service = rows.add("cinder.services", host=f"{host}@ceph", uuid=host, deleted=0)
         rows.add("cinder.workers", resource_id=f"on-{host}", status="creating", service_id=service)
+    rows.volume("placed", "creating")
+    scheduler = rows.add("cinder.services", host="ctl3", binary="cinder-scheduler", uuid="s", deleted=0)
+    rows.add("cinder.workers", resource_id="placed", status="creating", service_id=scheduler)
     watching, commands, before = work_watchdog.Watchdog(rows.settings), [], rows.states("cinder.backups")
 
     watching.run = lambda argv: commands.append(argv[-2:])   # the queue cannot be flushed
@@ -134,7 +138,7 @@ def test_the_watchdog_settles_only_what_names_the_controller_that_is_gone(rows):
     assert rows.states("cinder.volumes") == {
         "lost": "available", "attached": "in-use", "clone": "deleting", "target": "error_restoring",
         "queued": "backing-up", "unscheduled": "backing-up", "cloning": "backing-up", "new-clone": "creating",
-        "on-ctl1": "creating", "on-ctl3": "creating"}
+        "on-ctl1": "creating", "on-ctl3": "creating", "placed": "creating"}
     assert rows.states("cinder.workers", "service_id", "resource_id")["clone"] is None
 
 
@@ -184,6 +188,25 @@ def test_repair_leaves_servers_in_a_state_that_nova_accepts(rows):
         "shelved": "shelved_offloaded", "unplaced": "building", "spawning": "error", "vanished": "error",
         "resizing": "active resize_migrating", "stayed": "active", "moved": "active migrating"}
     assert rows.states("nova.migrations", key="instance_uuid") == {"stayed": "error", "moved": "running"}
+
+
+def test_a_compute_that_is_off_holds_back_only_the_servers_that_it_may_have(rows):
+    rows.server("elsewhere", "active", "rebooting")
+    rows.server("there", "active", "rebooting", "cmp2")
+    left = rows.repair(domains=[Domain("elsewhere", "cmp1", "active")], off=["cmp2"])
+    assert left == {"there": "its work may still be alive: nova-compute on cmp2 cannot be asked"}
+
+
+def test_a_lost_evacuation_ends_with_its_migration(rows):
+    rows.server("evacuated", "active", "rebuilding")
+    rows.add("nova.migrations", instance_uuid="evacuated", status="accepted", deleted=0)
+    assert rows.repair() == {}
+    assert rows.states("nova.migrations", key="instance_uuid") == {"evacuated": "error"}
+
+
+def test_a_backup_is_waited_for_however_long_it_takes(rows):
+    rows.backup("slow", "creating", "ctl1")
+    assert rows.ask(facts.probe(rows.site)).jobs(cinder.BACKUP_UNIT, "ctl1") == {"backup": 1}
 
 
 def test_repair_compares_an_attachment_with_its_own_server(rows):

@@ -13,8 +13,8 @@ from fournines.blueprint.files import NodeFile
 from fournines.blueprint.requests import NODE_PYTHON, Request, Run, WriteFile
 
 PLACE = "/usr/lib/fournines/python"
-UNIT_STATUS = f"{PLACE}/fournines/layers/node/unit_status.py"
-"""The daemons that import this module restart when it changes."""
+UNIT_STATUS, ADDRESSES = (f"{PLACE}/fournines/layers/node/{name}.py" for name in ("unit_status", "addresses"))
+"""The daemons that import these modules restart when they change."""
 _SENT = "/run/fournines-scripts"
 
 

@@ -107,6 +107,18 @@ def test_an_outage_of_the_database_alone_is_no_reason_to_end_jobs():
         assert cut_off.is_in_touch(refusing.getsockname(), [refusing.getsockname()])
 
 
+def test_a_controller_that_is_known_to_be_off_need_not_answer_in_such_an_outage(blueprint, monkeypatch):
+    settings = settings_of(blueprint, heartbeats=["one"], when_silent=[], divert_unit="", has_heat=False,
+                           cinder_work=[])
+    watching = Scripted(settings, ())
+    monkeypatch.setattr(cut_off, "answers", lambda address, port: address != settings.controllers["ctl2"])
+    monkeypatch.setattr(cut_off, "greets", lambda address, port: False)
+    assert not watching.is_in_touch()
+    for _ in range(4):
+        watching.poll()
+    assert watching.is_in_touch()
+
+
 def test_a_deletion_is_resumed_when_two_checks_find_it_unclaimed(blueprint):
     watching, resumed = work_watchdog.Watchdog(settings_of(blueprint, cinder_work=[])), []
     checks = iter([[("lost",), ("quick",)], [("lost",), ("late",)], [("lost",), ("late",)], [("lost",)]])

@@ -87,6 +87,26 @@ def test_nothing_is_emptied_while_the_vip_does_not_answer(port: int) -> None:
     assert knows(port)
 
 
+@pytest.mark.usefixtures("own")
+def test_the_new_holder_of_the_vip_flushes_the_active_instance_twice(port: int) -> None:
+    watchdog, flushed_at = Watchdog(OTHER, OWN, port), []
+    for second in range(0, 300, 5):
+        watchdog.follow_vip(second >= 100, second)
+        if not knows(port):
+            flushed_at.append(second)
+            grant(port)
+    assert flushed_at == [110, 175]
+
+
+def test_a_flush_that_fails_is_repeated(port: int) -> None:
+    watchdog = Watchdog(OTHER, OWN, port)
+    watchdog.follow_vip(True, 0)
+    with pytest.raises(ConnectionRefusedError):
+        watchdog.follow_vip(True, 10)
+    with memcached(OWN, port):
+        assert watchdog.follow_vip(True, 11)
+
+
 def test_the_vip_is_not_queried_for_an_instance_that_is_being_read_unless_it_hung(
         own: subprocess.Popen[bytes], port: int) -> None:
     watchdog = Watchdog(OWN, OTHER, port)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import shutil
 import subprocess
+import sys
 from concurrent.futures import ThreadPoolExecutor
 from importlib.resources import files
 from pathlib import Path
@@ -60,7 +61,8 @@ def test_the_quorum_daemon_detects_and_removes_a_vip(prefix: int, nonlocal_bind:
         echo {nonlocal_bind} > /proc/sys/net/ipv4/ip_nonlocal_bind
         ip link add left type veth peer name right; ip link set left up
         ip address add 192.0.2.11/24 dev left
-        witness() {{ PYTHONPATH={NODE} python3 -Bc "import vip_witness as w; print(w.$1('192.0.2.101'))"; }}
+        export PYTHONPATH={NODE}
+        witness() {{ {sys.executable} -Bc "import vip_witness as w; print(w.$1('192.0.2.101'))"; }}
         witness has
         ip address add 192.0.2.101/{prefix} dev left noprefixroute
         witness has

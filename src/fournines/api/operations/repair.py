@@ -22,6 +22,7 @@ from fournines.blueprint.steps import On, Step
 from fournines.cluster.topology import COMPUTE
 from fournines.errors import Refused
 from fournines.layers.api.services.work.description import CHANGED, Evidence, Listing, Repair, unchanged_for
+from fournines.layers.api.services.work.nova import COMPUTE_DAEMON
 from fournines.layers.api.tenant_work import facts, idleness, watchdog
 from fournines.layers.api.tenant_work.idleness import Suspects
 from fournines.layers.compute.restore import domains
@@ -192,10 +193,13 @@ def _has_evidence(site: Site, candidate: Candidate, snapshot: Snapshot) -> bool:
         recorded_gib = int(resource.location.rpartition(" ")[2])
         return recorded_gib * _GIB in snapshot.known(f"api.size of {resource.id}").values()
     users, hosts = [], []
+    must_answer = candidate.suspects.nodes(site, COMPUTE_DAEMON)
     for name in _computes(site):
         found = snapshot.value(name, f"{_DOMAINS} on {name}")
         if not isinstance(found, tuple):
-            return False
+            if name in must_answer:
+                return False
+            continue
         users += [domain.uuid for domain in found if resource.id in domain.volumes]
         hosts += [name for domain in found if domain.uuid == resource.id]
     return {Evidence.ATTACHED: users == [candidate.related], Evidence.DETACHED: not users,

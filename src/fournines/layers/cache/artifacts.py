@@ -12,14 +12,14 @@ from fournines.cluster.topology import Cluster, Node
 from fournines.layers import backends, tls
 from fournines.layers.cache.spec import CacheSpec
 from fournines.layers.layer import Site
-from fournines.layers.shipped_library import UNIT_STATUS, library, script
+from fournines.layers.shipped_library import ADDRESSES, UNIT_STATUS, library, script
 
 PORT = backends.CACHE_PORT
 UNIT = "memcached.service"
 DROP_IN = f"/etc/systemd/system/{UNIT}.d/fournines.conf"
 STATS_SCRIPT = "/usr/lib/fournines/cache_stats"
 WATCHDOG_UNIT, WATCHDOG = "fournines-cache-guard.service", "/usr/lib/fournines/cache_guard.py"
-WATCHDOG_FILES = (f"/etc/systemd/system/{WATCHDOG_UNIT}", WATCHDOG, UNIT_STATUS)
+WATCHDOG_FILES = (f"/etc/systemd/system/{WATCHDOG_UNIT}", WATCHDOG, UNIT_STATUS, ADDRESSES)
 _LOOPBACK = "127.0.0.1"
 _REFRESH = ('exec 3<>"/dev/tcp/$0/$1" && printf "refresh_certs\\r\\n" >&3 && read -r -t 5 reply <&3 '
             '&& echo "$reply" >&2 && [[ $reply = OK* ]]')
@@ -57,7 +57,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
             script("cache", STATS_SCRIPT),
             *(_identity(site).files(site, node) if site.cluster.tls.backends else ()),
             *((NodeFile(WATCHDOG_FILES[0], systemd.emit(_watchdog_unit(site, node)).encode()),
-               script("cache", WATCHDOG), *library("unit_status")) if guarded(site) else ()))
+               script("cache", WATCHDOG), *library("unit_status", "addresses")) if guarded(site) else ()))
 
 
 def _drop_in(site: Site, node: Node) -> systemd.Document:
@@ -90,9 +90,10 @@ def _listening(site: Site, node: Node) -> tuple[str, ...]:
 
 def _watchdog_unit(site: Site, node: Node) -> systemd.Document:
     """The cache flusher needs no privileges."""
-    command = (WATCHDOG, local_address(site.cluster, node), backends.cache_address(site.cluster), PORT)
+    command = (WATCHDOG, local_address(site.cluster, node), backends.cache_address(site.cluster), PORT,
+               str(site.cluster.service_vip.address))
     return systemd.document({
-        "Unit": {"Description": "Empties this node's memcached when another is in use",
+        "Unit": {"Description": "Flushes a memcached that may have missed invalidations",
                  "StartLimitIntervalSec": 0},
         "Service": {"DynamicUser": True, "ExecStart": systemd.command(command), "Restart": "always",
                     "RestartSec": site.timers.seconds("systemd.restart_delay"), "CapabilityBoundingSet": "",

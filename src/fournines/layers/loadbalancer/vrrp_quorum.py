@@ -27,7 +27,7 @@ from fournines.layers.loadbalancer.keepalived_config import (
     quorum_vips,
     router_ids,
 )
-from fournines.layers.shipped_library import script
+from fournines.layers.shipped_library import ADDRESSES, library, script
 
 UNIT, PORT = "fournines-vip-witness.service", 8406
 SCRIPT, SETTINGS = "/usr/lib/fournines/vip_witness.py", "/etc/fournines/vip-witness.json"
@@ -41,7 +41,8 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     if not quorum_vips(site, node):
         return ()
     return (NodeFile(SETTINGS, settings_text(site, node).encode()),
-            NodeFile(_UNIT_FILE, systemd.emit(_unit(site)).encode()), script("loadbalancer", SCRIPT))
+            NodeFile(_UNIT_FILE, systemd.emit(_unit(site)).encode()), script("loadbalancer", SCRIPT),
+            *library("addresses"))
 
 
 def settings_text(site: Site, node: Node) -> str:
@@ -91,7 +92,8 @@ def services(site: Site) -> tuple[Service, ...]:
     nodes = _nodes(site)
     ready = Gate(Answers(UNHEARD), _READY_S)
     reloaded = (restart_of("loadbalancer", KEEPALIVED_UNIT),) if site.joining else ()
-    return (Service(UNIT, nodes, (SETTINGS, _UNIT_FILE, SCRIPT), ready, needs=reloaded),) if nodes else ()
+    watched = (SETTINGS, _UNIT_FILE, SCRIPT, ADDRESSES)
+    return (Service(UNIT, nodes, watched, ready, needs=reloaded),) if nodes else ()
 
 
 def probes(site: Site) -> tuple[Probe, ...]:

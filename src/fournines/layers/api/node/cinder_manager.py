@@ -27,6 +27,12 @@ def _claim(resource: Any) -> Iterator[None]:
         resource.unset_worker()
 
 
+def _is_being_restored(context: Any, volume: Any) -> bool:
+    """A volume that is created from a backup keeps its claim while cinder-backup has the work."""
+    filters = {"status": "restoring", "restore_volume_id": volume.id}
+    return bool(_objects.BackupList.get_all(context, filters=filters).objects)
+
+
 class VolumeManager(_Stock):  # type: ignore[misc]
     """Cinder's cleanup already knows what to do with a volume that is being uploaded."""
 
@@ -39,9 +45,11 @@ class VolumeManager(_Stock):  # type: ignore[misc]
             return super().delete_snapshot(context, snapshot, unmanage_only)
 
     def _do_cleanup(self, ctxt: Any, vo_resource: Any) -> Any:
-        """True if it has removed the claim itself. A volume's deletion includes its snapshots."""
+        """True if the claim stays. A volume's deletion includes its snapshots."""
+        if vo_resource.status == "creating" and _is_being_restored(ctxt, vo_resource):
+            return False
         is_deletion = isinstance(vo_resource, _objects.Snapshot) and vo_resource.status == "deleting"
         if is_deletion and vo_resource.volume.status != "deleting":
-            self.delete_snapshot(ctxt, vo_resource)
+            self._add_to_threadpool(self.delete_snapshot, ctxt, vo_resource)   # the daemon may be starting
             return True
         return super()._do_cleanup(ctxt, vo_resource)

@@ -27,7 +27,6 @@ import threading
 import time
 from collections.abc import Sequence
 from dataclasses import dataclass
-from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -107,7 +106,16 @@ class Watchdog:
         self._polls = 0
         self._unclaimed: set[str] = set()
         self._logged: set[str] = set()
+        self._gone: frozenset[str] = frozenset()
         self.status = UnitStatus()
+
+    def is_in_touch(self) -> bool:
+        """A controller that is gone takes no other for gone, so it need not answer, unless it is the only
+        peer. Otherwise an outage of the database would end the jobs on all that are left."""
+        settings = self._settings
+        peers = set(settings.controllers) - {settings.node}
+        addresses = [(settings.controllers[name], settings.port) for name in peers - self._gone or peers]
+        return cut_off.is_in_touch((settings.database_vip, settings.database_port), addresses)
 
     def query(self, *statements: str, **arguments: str) -> Sequence[tuple[Any, ...]]:
         """Run statements in one session, and return the rows of the last. Raises MySQLError."""
@@ -137,7 +145,7 @@ class Watchdog:
 
     def poll(self) -> None:
         """Read the heartbeats, and act on them."""
-        settings, is_quiet = self._settings, True
+        settings, silent = self._settings, set()
         if settings.divert_unit:
             self._divert_backups()
         for host, silent_s in self.silences().items():
@@ -145,19 +153,20 @@ class Watchdog:
             if not address or silent_s < SILENT_S or cut_off.answers(address, settings.port):
                 self._answered_at[host] = silent_s if silent_s >= SILENT_S else 0
                 continue
-            is_quiet = False
+            silent.add(host)
             self.log_once(f"{host} records no heartbeats, and does not answer")
             self.keep_away(host)
             if silent_s - self._answered_at.get(host, 0) >= settings.dead_s:
                 self.settle(host)
+        self._gone = frozenset(silent)
         if settings.has_heat:
             heat_stacks.fail_abandoned({**settings.database, "database": "heat"}, self._engines)
         self._polls += 1
         if settings.cinder_work and self._polls % DELETION_POLLS == 0:
             self.resume_deletions()
-        if is_quiet:
+        if not silent:
             self._logged.clear()
-        if is_quiet and not self._unclaimed:
+        if not silent and not self._unclaimed:
             self.status.answered(CINDER)
 
     def resume_deletions(self) -> None:
@@ -247,11 +256,8 @@ def main(path: str, host: str = "") -> None:
         settle_departed(watchdog, settings, host)
         return
     if settings.cut_off_units:   # in a thread, because a poll can block for minutes without a broker
-        peers = [(address, settings.port) for name, address in settings.controllers.items()
-                 if name != settings.node]
-        in_touch = partial(cut_off.is_in_touch, (settings.database_vip, settings.database_port), peers)
-        threading.Thread(target=cut_off.watch, args=(in_touch, settings.cut_off_s, settings.cut_off_units),
-                         daemon=True).start()
+        arguments = (watchdog.is_in_touch, settings.cut_off_s, settings.cut_off_units)
+        threading.Thread(target=cut_off.watch, args=arguments, daemon=True).start()
     while True:
         try:
             watchdog.poll()

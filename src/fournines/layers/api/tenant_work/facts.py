@@ -34,7 +34,7 @@ class WorkFacts:
     stuck: tuple[StuckResource, ...]
     """The oldest of each kind."""
     running: Mapping[tuple[str, str], Mapping[str, int]]
-    """By unit and host: how many resources of each kind it works on, without the stuck ones."""
+    """By unit and host: how many resources of each kind it works on. A copy counts however old it is."""
     disabled: Mapping[tuple[str, str], str]
     """By unit and host: the reason."""
     damaged: tuple[str, ...] = ()
@@ -71,7 +71,8 @@ def _queries(cluster: Cluster, older_than_s: float | None, ids: Collection[str])
                    f" {rows} AND {age} >= {limit} ORDER BY {CHANGED} LIMIT {MOST_ROWS}")
         if listing.unit:
             yield (f"SELECT JSON_ARRAY('running', '{listing.unit}', node, '{listing.kind}', COUNT(*)) FROM"
-                   f" (SELECT {listing.host} AS node {rows} AND {age} < {limit}) jobs GROUP BY node")
+                   f" (SELECT {listing.host} AS node {rows} AND ({listing.slow} OR {age} < {limit})) jobs"
+                   " GROUP BY node")
     for service in chosen(cluster):
         if service.work.disabled:
             yield (f"WITH daemons (unit, host, reason) AS ({service.work.disabled})"

@@ -1,13 +1,15 @@
 #!/usr/bin/python3
-"""Flush this node's memcached when the load balancer has switched to another.
+"""Flush a memcached that may have missed invalidations. Keystone could find a revoked role in it.
 
-    cache_guard.py ADDRESS VIP PORT
+    cache_guard.py ADDRESS ACTIVE PORT VIP
 
-An instance that hung or was cut off misses invalidations. If it became active again, Keystone could find a
-revoked role in it. While the VIP does not respond nothing is flushed, or every VIP failover would empty the
-active instance.
+This node's instance, at ADDRESS, misses them while it hangs or is cut off. It is flushed once the load
+balancer, at ACTIVE, leads to another.
 
-Source: memcached's doc/protocol.txt. Installed as /usr/lib/fournines/cache_guard.py. Standard library only.
+The active instance misses them when the VIP moves. Each pooled connection to the old holder loses its next
+command, and no client repeats it. So the new holder flushes the active instance.
+
+Source: memcached's doc/protocol.txt. Installed as /usr/lib/fournines/cache_guard.py.
 """
 
 from __future__ import annotations
@@ -17,10 +19,14 @@ import sys
 import time
 
 sys.path.append("/usr/lib/fournines/python")   # see shipped_library.py
+from fournines.layers.node import addresses
 from fournines.layers.node.unit_status import UnitStatus
 
 POLL_S = ANSWER_S = 0.5
 SUBJECT = "memcached, here or at the VIP"
+FLUSH_AFTER_S = (10.0, 75.0)
+"""From the VIP's arrival: once the requests that waited for it have been served from a warm cache, and once
+oslo.cache has dropped the connections that were idle (``memcache_pool_unused_timeout``, 60 s)."""
 
 
 def ask(host: str, port: int, command: str) -> dict[str, str]:
@@ -42,10 +48,23 @@ class Watchdog:
     """Watches the memcached at ``address``. It queries the VIP only if the instance has been written since
     its last flush and not read since the last poll."""
 
-    def __init__(self, address: str, vip: str, port: int) -> None:
-        self._address, self._vip, self._port = address, vip, port
+    def __init__(self, address: str, active: str, port: int) -> None:
+        self._address, self._active, self._port = address, active, port
         self._reads: str | None = None
         self._emptied_at: tuple[str, str] | None = None
+        self._flushes_at_s: list[float] = []
+        self._has_vip = False
+
+    def follow_vip(self, has_vip: bool, now_s: float) -> bool:
+        """Whether it has flushed the active instance. Raises OSError, and then tries again next time."""
+        if has_vip != self._has_vip:
+            self._has_vip = has_vip
+            self._flushes_at_s = [now_s + delay_s for delay_s in FLUSH_AFTER_S] if has_vip else []
+        if not self._flushes_at_s or now_s < self._flushes_at_s[0]:
+            return False
+        ask(self._active, self._port, "flush_all")
+        del self._flushes_at_s[0]
+        return True
 
     def poll(self) -> str:
         """Poll once. Returns the active instance's address if this one was flushed. Raises OSError."""
@@ -58,7 +77,7 @@ class Watchdog:
             return ""
         if reads_before not in (None, self._reads):
             return ""
-        in_use = ask(self._vip, self._port, "stats settings")["inter"]
+        in_use = ask(self._active, self._port, "stats settings")["inter"]
         if in_use == ask(self._address, self._port, "stats settings")["inter"]:
             return ""
         ask(self._address, self._port, "flush_all")
@@ -66,9 +85,11 @@ class Watchdog:
         return in_use
 
 
-def poll_and_report(watchdog: Watchdog, status: UnitStatus) -> None:
+def poll_and_report(watchdog: Watchdog, status: UnitStatus, *, has_vip: bool = False) -> None:
     """Poll once."""
     try:
+        if watchdog.follow_vip(has_vip, time.monotonic()):
+            print("flushed the active memcached: the VIP has moved here", flush=True)
         in_use = watchdog.poll()
     except ConnectionRefusedError:
         status.stopped(SUBJECT)
@@ -82,10 +103,10 @@ def poll_and_report(watchdog: Watchdog, status: UnitStatus) -> None:
 
 def main(arguments: list[str]) -> int:
     """Poll forever."""
-    address, vip, port = arguments
-    watchdog, status = Watchdog(address, vip, int(port)), UnitStatus()
+    address, active, port, vip = arguments
+    watchdog, status = Watchdog(address, active, int(port)), UnitStatus()
     while True:
-        poll_and_report(watchdog, status)
+        poll_and_report(watchdog, status, has_vip=addresses.has(vip))
         time.sleep(POLL_S)
 
 

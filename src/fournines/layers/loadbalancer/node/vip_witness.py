@@ -8,7 +8,7 @@ earlier, this daemon puts it into FAULT (``track_file``) on a holder that no maj
 hears no majority, and on a backup whose peers still hear the holder. It elects no node and adds no address. A
 peer daemon that has shut down or is long silent is ignored, which leaves plain VRRP.
 
-Installed as /usr/lib/fournines/vip_witness.py. Standard library only.
+Installed as /usr/lib/fournines/vip_witness.py.
 """
 
 from __future__ import annotations
@@ -27,6 +27,9 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, NoReturn
+
+sys.path.append("/usr/lib/fournines/python")   # see shipped_library.py
+from fournines.layers.node.addresses import has
 
 FOLDER = Path("/run/fournines/witness")
 VRRP, ADVERT_V3 = 112, 0x31   # RFC 5798: the IP protocol; version and type
@@ -113,16 +116,6 @@ def report_of(datagram: bytes) -> dict[str, dict[str, float]] | None:
                 for vip, leases in json.loads(datagram).items()}
     except (ValueError, TypeError, AttributeError, RecursionError):
         return None
-
-
-def has(address: str) -> bool:
-    """Whether the node has the address. Any address can be bound (ip_nonlocal_bind), but only a local one can
-    be connected from. Nothing is sent."""
-    with suppress(OSError), socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe:
-        probe.bind((address, 0))
-        probe.connect((address, 9))
-        return True
-    return False
 
 
 def remove(address: str) -> None:

@@ -134,7 +134,10 @@ _IMAGE = "v.host, COALESCE(v._name_id, v.id)"
 CLAIMS_OF_HOST = (
     f"SELECT CONCAT(s.host, ':', w.resource_id), {_IMAGE} FROM cinder.workers w"
     f" JOIN cinder.services s ON s.id = w.service_id LEFT JOIN {_VOLUMES} v ON v.id = w.resource_id"
-    f" AND v.status <> 'deleting' AND v.attach_status <> 'attached' WHERE {_NODE} = %(host)s")
+    f" AND v.status <> 'deleting' AND v.attach_status <> 'attached' WHERE {_NODE} = %(host)s"
+    # A scheduler's claim stays while the request waits for the back end that it has chosen.
+    f" AND NOT EXISTS (SELECT 1 FROM {_VOLUMES} placed WHERE placed.id = w.resource_id"
+    " AND placed.host IS NOT NULL AND s.`binary` = 'cinder-scheduler')")
 # While cinder-volume makes the temporary clone, it has the work and not the backup's host.
 ON_HOST = (f"t.host = %(host)s AND {unchanged_for(30)} AND NOT EXISTS (SELECT 1 FROM {_VOLUMES} c"
            " WHERE c.deleted = 0 AND c.status = 'creating' AND NOT c.use_quota"

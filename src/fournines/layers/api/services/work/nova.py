@@ -19,8 +19,8 @@ from fournines.layers.api.services.work.description import (
 )
 
 COMPUTE_UNIT = "nova-compute.service"
-_DAEMONS = (Daemon("nova-conductor.service", ("conductor",)),
-            Daemon(COMPUTE_UNIT, ("compute", "compute-alt"), is_addressed=True))
+COMPUTE_DAEMON = Daemon(COMPUTE_UNIT, ("compute", "compute-alt"), is_addressed=True)
+_DAEMONS = (Daemon("nova-conductor.service", ("conductor",)), COMPUTE_DAEMON)
 _INSTANCES, _REQUESTS = "nova.instances", "nova_api.build_requests"
 _ERROR, _NO_TASK = f"vm_state = 'error', task_state = NULL, {TOUCH}", f"task_state = NULL, {TOUCH}"
 # The API shows a build request as the instance that is serialized in it.
@@ -48,7 +48,7 @@ _SERVER_REPAIRS = (
            Evidence.NO_DOMAIN),
     Repair(f"{_PLACED} AND t.vm_state = 'shelved'", "end its task", _NO_TASK, _DAEMONS),
     Repair(f"{_PLACED} AND (t.vm_state = 'building' OR t.task_state IN {_REBUILDING})", "mark as error",
-           _ERROR, _DAEMONS),
+           _ERROR, _DAEMONS, further=_END_MIGRATIONS),
     Repair(f"{_PLACED} AND t.task_state NOT IN {_RESIZING} AND EXISTS (SELECT 1 {_MIGRATIONS})",
            "end its migration", _NO_TASK, _DAEMONS, Evidence.ON_ITS_HOST, _END_MIGRATIONS,
            f"{_HEAL_ALLOCATIONS}, and delete its ports' inactive bindings in Neutron"),
