@@ -153,7 +153,7 @@ def test_without_a_period_no_deleted_row_is_purged(tmp_path):
 
 
 def keeping(days):
-    return "\n  api:\n", f"\n  api:\n    keep_deleted_days: {days}\n"
+    return "keep_deleted_days: 90", f"keep_deleted_days: {days}"
 
 
 def own_period(text):
@@ -168,7 +168,8 @@ def test_every_controller_gets_the_period_of_the_cluster_file(tmp_path):
         assert purge.OWN_FILE not in unit
 
 
-def test_a_controllers_own_period_counts_and_is_reported_until_the_cluster_file_has_one(blueprint):
+def test_a_controllers_own_period_counts_and_is_reported_until_the_cluster_file_has_one(tmp_path):
+    blueprint = compiled(tmp_path, ("keep_deleted_days: 90", ""))
     unit = content(blueprint, "ctl1", f"/etc/systemd/system/{purge.UNIT}")
     assert f"\nEnvironmentFile=-{purge.OWN_FILE}\n" in unit
     values = {node: {purge.OWN_PERIOD: own_period("KEEP_DAYS=400" if node == "ctl2" else None)}

@@ -26,7 +26,7 @@ import asyncio, sys
 from fournines.nodes import lock, pipe, transport
 async def main():
     lock.FILE = sys.argv[1]
-    async with lock.cluster_lock([pipe.PipeNode(transport.CommandDoor("ctl1"))], "the killed run"):
+    async with lock.cluster_lock([pipe.PipeNode(transport.CommandTransport("ctl1"))], "the killed run"):
         print("held", flush=True)
         await asyncio.sleep(600)
 asyncio.run(main())

@@ -4,8 +4,11 @@ from __future__ import annotations
 
 import json
 import uuid
+from collections.abc import Callable
+from contextlib import suppress
 
 from fournines.layers.api.services import neutron
+from fournines.layers.ovn.node.repeat_port_events import LAST_POLL, POLL_S
 from lab.conftest import eventually
 from upstream.sandbox import Sandbox
 
@@ -93,6 +96,16 @@ def create(sandbox: Sandbox, kind: str, **fields: object) -> str:
     return str(json.loads(created)[kind]["id"])
 
 
+def repeat_until(sandbox: Sandbox, holds: Callable[[], bool]) -> None:
+    """As the daemon does, because ovsdb-server may merge the two changes of one attempt."""
+    for attempt in range(LAST_POLL):
+        assert "repeating its event" in sandbox.python(POLLS, "3") or attempt
+        with suppress(AssertionError):
+            eventually(holds, "the event has arrived", POLL_S / 2)
+            return
+    raise AssertionError("the event has never arrived")
+
+
 def test_a_port_whose_event_went_to_a_dead_worker_becomes_active(sandbox: Sandbox) -> None:
     start_neutron(sandbox)
     network = create(sandbox, "network")
@@ -115,15 +128,13 @@ def test_a_port_whose_event_went_to_a_dead_worker_becomes_active(sandbox: Sandbo
     assert status(port) == "DOWN"
 
     sandbox.sql("DELETE FROM neutron.ovn_hash_ring WHERE hostname = 'lost'")
-    assert sandbox.python(POLLS, "3").count("repeating its event") == 1
-    eventually(lambda: status(port) == "ACTIVE", "the port is active")
+    repeat_until(sandbox, lambda: status(port) == "ACTIVE")
     eventually(lambda: plugged_events() > 0, "Nova is told")
     assert sandbox.python(POLLS, "3") == ""
 
     told = plugged_events()
     sandbox.insert("nova.instances", uuid=instance["device_id"], task_state="spawning", deleted=0)
-    assert sandbox.python(POLLS, "3").count("repeating its event") == 1
-    eventually(lambda: plugged_events() > told, "Nova, which still waits, is told again")
+    repeat_until(sandbox, lambda: plugged_events() > told)
     assert (status(port), status(never_plugged)) == ("ACTIVE", "DOWN")
     assert "fournines" not in sandbox.run("ovn-nbctl", "list", "logical_switch_port")
 

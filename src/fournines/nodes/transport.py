@@ -1,4 +1,4 @@
-"""CommandDoor: reaches a node through a local command, such as ``nsenter`` for a lab node."""
+"""Reach a node through a local command, such as ``nsenter`` for a lab node."""
 
 from __future__ import annotations
 

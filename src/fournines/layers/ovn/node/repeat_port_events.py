@@ -7,7 +7,8 @@ can also lose Neutron's message to Nova.
 
 So if a port stays up in OVN while it is DOWN in Neutron or its instance has not started, this clears its
 column ``up``, which ovn-northd sets again. That column only reports the port's state. Neutron then updates
-the port and tells Nova.
+the port and tells Nova. If ovsdb-server merges the two changes, Neutron sees none, and the next poll repeats
+them.
 
 Installed as /usr/lib/fournines/repeat_port_events.py. Standard library only.
 """
