@@ -10,11 +10,14 @@ Names = tuple[str, ...]
 
 
 class Patch(StrEnum):
-    """A change that Fournines makes to a program's internals. Each fits Debian 12's version of it only."""
+    """A change that Fournines makes to a program's internals. Each fits only the versions that name it."""
 
     GLANCE = "glance"       # layers/zed/node/glance_api.py
     KEYSTONE = "keystone"   # layers/zed/node/keystone_wsgi.py
     RABBITMQ = "rabbitmq"   # layers/zed/node/rabbitmq_code.erl, _commit.erl and _leaders.erl
+    CEILOMETER = "ceilometer"       # layers/api/node/ceilometer_polling.py
+    NOVA_COMPUTE = "nova-compute"   # layers/compute/node/nova_compute.py
+    OCTAVIA = "octavia"             # layers/api/node/octavia_providers.py
 
 
 @dataclass(frozen=True, slots=True)

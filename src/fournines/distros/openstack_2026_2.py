@@ -6,6 +6,7 @@ from dataclasses import replace
 from functools import cache
 
 from fournines.distros import openstack_2026_1
+from fournines.distros.distribution import Patch
 from fournines.distros.environment import Wheel
 from fournines.distros.release import Release
 
@@ -29,7 +30,7 @@ def _release(pins: tuple[Wheel, ...]) -> Release:
     before = openstack_2026_1.release_in(environment)
     return replace(
         before, name="2026.2", aliases=("hibiscus",), options="Hibiscus", oslo_messaging=(18, 3),
-        pinned=_release,
+        pinned=_release, patches=frozenset((Patch.CEILOMETER, Patch.NOVA_COMPUTE, Patch.OCTAVIA)),
         # Glance no longer has a server of its own.
         wsgi={**before.wsgi,
               "glance-api": openstack_2026_1.wsgi_options(environment, "glance-api", "glance.wsgi.api")},

@@ -15,13 +15,21 @@ from fournines.blueprint.requests import NODE_PYTHON, Request, Run, WriteFile
 PLACE = "/usr/lib/fournines/python"
 UNIT_STATUS, ADDRESSES = (f"{PLACE}/fournines/layers/node/{name}.py" for name in ("unit_status", "addresses"))
 """The daemons that import these modules restart when they change."""
-_SENT = "/run/fournines-scripts"
+_SENT, _LAUNCHERS = "/run/fournines-scripts", "/usr/lib/fournines/bin"
 
 
 def script(layer: str, path: str, mode: int = 0o755) -> NodeFile:
     """A layer's script. It has the same file name on the node as in the source."""
     source = package_files(f"fournines.layers.{layer}") / "node" / PurePosixPath(path).name
     return NodeFile(path, source.read_bytes(), mode)
+
+
+def launcher(layer: str, program: str) -> NodeFile:
+    """A layer's script that patches and runs a program of OpenStack, which is given by its path. It has the
+    program's name and interpreter, because oslo and the journal name a process after its file."""
+    stock = PurePosixPath(program)
+    source = script(layer, f"{stock.name.replace('-', '_')}.py").content
+    return NodeFile(f"{_LAUNCHERS}/{stock.name}", f"#!{stock.with_name('python')}\n".encode() + source, 0o755)
 
 
 def run_once(layer: str, name: str, *arguments: str, python: tuple[str, ...] = NODE_PYTHON, stdin: str = "",

@@ -11,6 +11,7 @@ from fournines.blueprint.contribution import BrokerAccount
 from fournines.blueprint.files import NodeFile
 from fournines.cluster.specs.compute_hardware import pci_aliases
 from fournines.cluster.topology import Cluster, Node
+from fournines.distros import Patch
 from fournines.layers import backends, oslo, remote_nodes, tls
 from fournines.layers.compute import encryption, hardware, host_memory, host_preparation, migration
 from fournines.layers.compute.health import LIBVIRT_UNIT as LIBVIRT_UNIT
@@ -18,7 +19,7 @@ from fournines.layers.compute.health import METADATA_UNIT as METADATA_UNIT
 from fournines.layers.compute.health import NOVA_UNIT as NOVA_UNIT
 from fournines.layers.compute.spec import ComputeSpec
 from fournines.layers.layer import Site
-from fournines.layers.shipped_library import script
+from fournines.layers.shipped_library import launcher, script
 
 NOVA_FILES = ("/etc/nova/nova-compute.conf", f"/etc/systemd/system/{NOVA_UNIT}",
               "/usr/lib/fournines/libvirt_secret")
@@ -73,7 +74,9 @@ def _nova(site: Site, spec: ComputeSpec, node: Node) -> tuple[NodeFile, ...]:
     permitted = ["+" + systemd.command(remote_nodes.MAY_START_NOVA)] if site.cluster.remote_nodes else []
     pages = spec.hardware_of(node.name).huge_pages
     reserve = ["-+" + systemd.command(host_preparation.reserve_command(pages))] if pages else []
-    command = (site.release.program("nova-compute"), f"--config-file={config}")
+    patched = nova_patches(site)
+    command = (patched[0].path if patched else site.release.program("nova-compute"),
+               f"--config-file={config}")
     service = {"User": "nova", "Group": "nova", "WorkingDirectory": "~",
                **oslo.rpc_server(site, node, "nova", site.release.compute_variables),
                "ExecStartPre": [*permitted, *secrets, *reserve],
@@ -83,7 +86,13 @@ def _nova(site: Site, spec: ComputeSpec, node: Node) -> tuple[NodeFile, ...]:
             # libvirt-guests shuts the guests down with the host. If Nova saw that, it would not resume them.
             unit_file(site, unit, "OpenStack Compute hypervisor agent", LIBVIRT_UNIT, service,
                       stops_before=("libvirt-guests.service",)),
-            script("compute", secret_script))
+            script("compute", secret_script), *patched)
+
+
+def nova_patches(site: Site) -> tuple[NodeFile, ...]:
+    """The script that runs in the place of nova-compute, if the release needs one."""
+    is_patched = Patch.NOVA_COMPUTE in site.release.patches
+    return (launcher("compute", site.release.program("nova-compute")),) if is_patched else ()
 
 
 @lru_cache(maxsize=1)   # it reads all computes, and each of them needs it

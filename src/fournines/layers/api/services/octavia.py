@@ -6,16 +6,20 @@ node. There is no worker, health manager or broker.
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from fournines.artifacts import ini, systemd
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.requests import Run
 from fournines.cluster.topology import Node
+from fournines.distros import Patch
 from fournines.layers import backends, oslo
 from fournines.layers.api import drain, settings, units, uwsgi
 from fournines.layers.api.services import neutron, work
 from fournines.layers.api.services.service import ApiService, Database, Endpoint
 from fournines.layers.api.services.work import others
 from fournines.layers.layer import Site
+from fournines.layers.shipped_library import script
 
 UNIT, AGENT_UNIT = "octavia-api.service", "octavia-driver-agent.service"
 CONFIG, UWSGI = "/etc/octavia/octavia.conf", "/etc/octavia/fournines-uwsgi.ini"
@@ -26,14 +30,18 @@ _UPGRADE = Run(("octavia-db-manage", "upgrade", "head"), user="octavia", timeout
 _LOAD_BALANCERS = "/v2/lbaas/loadbalancers?limit=1"
 _AWAIT_SOCKET = "until [ -S /run/octavia/get.sock ]; do sleep 1; done"
 _COUNTED = ("load_balancer", "listener", "pool", "member", "health_monitor")
+_PATCH = "/usr/lib/fournines/octavia_providers.py"
 _RECONNECT_S = 5   # the provider's back-off would reach 180 s
 
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     """Its configuration, uWSGI settings and units."""
+    is_patched = Patch.OCTAVIA in site.release.patches
+    application = replace(OCTAVIA_WSGI, options={"import": _PATCH} if is_patched else {})
     return (
+        *((script("api", _PATCH, 0o644),) if is_patched else ()),
         NodeFile(CONFIG, ini.emit(_config(site, node)).encode(), 0o640, "root", "octavia", secret=True),
-        NodeFile(UWSGI, uwsgi.emit(site, node, OCTAVIA_WSGI)),
+        NodeFile(UWSGI, uwsgi.emit(site, node, application)),
         units.unit_file(site, UNIT, "octavia", "OpenStack Load Balancing API",
                         uwsgi.command(UWSGI, site.distribution.layout), port=PORT),
         units.companion_file(site, AGENT_UNIT, "octavia", "OpenStack Load Balancing driver agent",

@@ -17,13 +17,14 @@ from fournines.blueprint.predicate import Fact, OnAny, Test
 from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe
 from fournines.cluster.topology import Node
+from fournines.distros import Patch
 from fournines.layers import oslo
 from fournines.layers.api import settings, units
 from fournines.layers.api.services.service import AgentUser, ApiService
 from fournines.layers.api.services.telemetry.ceilometer import CONFIG, IDENTITY_SECRET
 from fournines.layers.api.services.telemetry.ceilometer import UNIT as CENTRAL_UNIT
 from fournines.layers.layer import Site
-from fournines.layers.shipped_library import script
+from fournines.layers.shipped_library import launcher, script
 
 UNIT = "ceilometer-agent-notification.service"
 WATCHDOG_UNIT, WATCHDOG = "fournines-polling-guard.service", "/usr/lib/fournines/polling_guard"
@@ -36,13 +37,17 @@ _PUBLISHERS = ("aodh", "ceilometer", "cinder", "glance", "heat", "keystone", "ne
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     """Its configuration, event pipeline and units. The stock pipeline of samples leads to Gnocchi."""
     config, program = f"--config-file={CONFIG}", site.release.program
+    polling = program("ceilometer-polling")
+    patched = (launcher("api", polling),) if Patch.CEILOMETER in site.release.patches else ()
     return (
+        *patched,
         NodeFile(CONFIG, ini.emit(_config(site, node)).encode(), 0o640, "root", "ceilometer", secret=True),
         NodeFile(EVENT_PIPELINE, _event_pipeline(site)),
         units.companion_file(site, UNIT, "ceilometer", "OpenStack Telemetry notification agent",
                              (program("ceilometer-agent-notification"), config), _upgrade(site)),
         units.companion_file(site, CENTRAL_UNIT, "ceilometer", "OpenStack Telemetry central agent",
-                             (program("ceilometer-polling"), config, "--polling-namespaces", "central")),
+                             (patched[0].path if patched else polling, config,
+                              "--polling-namespaces", "central")),
         script("api", WATCHDOG),
         units.companion_file(site, WATCHDOG_UNIT, "root", "Restarts a central agent that has left its group",
                              (WATCHDOG, CENTRAL_UNIT), service="ceilometer"),

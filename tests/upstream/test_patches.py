@@ -1,0 +1,89 @@
+"""What Fournines changes in the programs of 2026.2. Each test shows that the stock program needs it."""
+
+from __future__ import annotations
+
+import pytest
+
+from fournines.distros import Patch
+
+COVERS = ("layers/compute/node/nova_compute.py", "layers/api/node/ceilometer_polling.py",
+          "layers/api/node/octavia_providers.py")
+NOVA = """
+import os, threading
+os.environ["OS_NOVA_DISABLE_EVENTLET_PATCHING"] = "false"
+import {module}
+from nova import config, thread_pool_factory
+from nova.virt.libvirt import host
+config.parse_args(["nova-compute"], configure_db=False, init_rpc=False)
+connection = host.Host("test:///default")
+connection.initialize()
+connection.cleanup()
+stop = threading.Thread(target=thread_pool_factory.shutdown_all_executors)
+stop.start()
+stop.join(5)
+print("waits" if stop.is_alive() else "works", flush=True)
+os._exit(0)
+"""
+CEILOMETER = """
+import json, threading
+from http.server import BaseHTTPRequestHandler, HTTPServer
+import {module}
+from ceilometer import cinder_client, service
+
+URL = "http://127.0.0.1:8776"
+CATALOG = [dict(type="volumev3", endpoints=[dict(interface="internal", url=URL + "/v3/p")])]
+VERSION = dict(id="v3.0", status="CURRENT", min_version="3.0", version="3.71",
+               links=[dict(rel="self", href=URL + "/v3/")])
+
+class Cloud(BaseHTTPRequestHandler):
+    def do_POST(self):
+        self.answer(token=dict(expires_at="2100-01-01T00:00:00Z", project=dict(id="p"), catalog=CATALOG))
+
+    def do_GET(self):
+        self.answer(versions=[VERSION], volumes=[dict(id="works")])
+
+    def answer(self, **body):
+        self.send_response(200)
+        self.send_header("X-Subject-Token", "token")
+        self.end_headers()
+        self.wfile.write(json.dumps(body).encode())
+
+threading.Thread(target=HTTPServer(("127.0.0.1", 8776), Cloud).serve_forever, daemon=True).start()
+try:
+    conf = service.prepare_service([], ["/tmp/ceilometer.conf"])
+    print(cinder_client.Client(conf).list_volumes()[0].id)
+except Exception as error:
+    print(type(error).__name__)
+"""
+CREDENTIALS = """[service_credentials]
+auth_type = v3password
+auth_url = http://127.0.0.1:8776/v3
+user_id = u
+password = p
+project_id = p
+interface = internal
+"""
+OCTAVIA = """
+import {module}
+from octavia.api import app
+from octavia.api.drivers import driver_factory
+from octavia.common import service
+service.prepare_service(["octavia-api"])
+app.CONF.set_override("enabled_provider_drivers", dict(works="cannot be loaded"), "api_settings")
+app._init_drivers()
+print(*driver_factory.get_providers() or ["dropped"])
+"""
+
+
+@pytest.mark.parametrize(("patch", "program", "ours", "stock", "fault"), [
+    (Patch.NOVA_COMPUTE, NOVA, "compute.node.nova_compute", "nova.cmd.compute", "waits"),
+    (Patch.CEILOMETER, CEILOMETER, "api.node.ceilometer_polling", "ceilometer", "ServiceDisabledException"),
+    (Patch.OCTAVIA, OCTAVIA, "api.node.octavia_providers", "octavia", "dropped"),
+], ids=["nova", "ceilometer", "octavia"])
+def test_a_patch_removes_its_fault(sandbox, patch, program, ours, stock, fault):
+    if patch not in sandbox.release.patches:
+        pytest.skip("this release runs the stock program")
+    sandbox.write("/tmp/ceilometer.conf", CREDENTIALS)
+    outcomes = [sandbox.python(program.format(module=module)).split()[-1]
+                for module in (stock, f"fournines.layers.{ours}")]
+    assert outcomes == [fault, "works"]
