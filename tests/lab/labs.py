@@ -140,8 +140,13 @@ LABS: Mapping[str, Recipe] = {
     # On 2025.1, Keystone is a Debian package too.
     "packaged": Recipe(EXAMPLE, {"cluster: demo": "cluster: packaged", **on_release("2025.1"),
                                  "recover_within: 5s": "recover_within: 30s"}, _install_older_haproxy),
-    "backup": Recipe(EXAMPLE, {"cluster: demo": "cluster: backups",
-                               "  cache:": "  backup: {keep: 2, copy: [cp, '{}', /srv/copied]}\n  cache:"}),
+    # Arbitrators are the cheapest nodes that can store copies.
+    "backup": Recipe(EXAMPLE, {"cluster: demo": "cluster: backups", "\nlayers:\n": """
+  - {name: far1, arbitrator: true, management: 192.168.42.21, rack: r1}
+  - {name: far2, arbitrator: true, management: 192.168.42.22, rack: r2}
+layers:
+  backup: {keep: 2}
+"""}),
     "cloud": _cloud(RELEASES[0]),
     "cloud-2026.2": _cloud("2026.2"),
     "optional-services": Recipe(_CLOUD, {

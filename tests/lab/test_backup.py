@@ -1,4 +1,4 @@
-"""Back up, reinstall every controller and restore."""
+"""Back up, reinstall every controller and restore, also from a copy on another node."""
 
 from __future__ import annotations
 
@@ -9,13 +9,13 @@ from pathlib import Path
 
 import pytest
 
-from fournines.lab.paths import Paths
+from fournines.layers.backup import copies, schedule
 from lab.conftest import on
 from lab.controlplane import ControlPlane, kill_once
 
 pytestmark = pytest.mark.on_lab("backup")
 
-CONTROLLERS = ("ctl1", "ctl2", "ctl3")
+CONTROLLERS, HOLDERS = ("ctl1", "ctl2", "ctl3"), ("far1", "far2")
 IMAGE = random.Random(1).randbytes(20 << 20)  # noqa: S311 - more than one piece of the archive
 AS_ADA = ("--os-username", "ada", "--os-password", "pässwörd 1", "--os-project-name", "analytics")
 
@@ -76,29 +76,45 @@ def test_a_restore_killed_halfway_brings_users_and_images_back(plane: ControlPla
     plane.assert_no_plan()
 
 
-def test_scheduled_backups_are_pruned_and_watched(plane: ControlPlane) -> None:
-    for _ in range(3):
-        on(plane.lab, "ctl1", "systemctl", "start", "fournines-backup.service")
-    assert len(on(plane.lab, "ctl1", "ls", "-A", "/var/backups/fournines").split()) == 2
+def back_up(plane: ControlPlane, controller: str) -> str:
+    """Take a scheduled backup, and return its name."""
+    on(plane.lab, controller, "systemctl", "start", schedule.UNIT)
+    return on(plane.lab, controller, "cat", schedule.LAST_SUCCESS).split()[1]
+
+
+def test_scheduled_backups_are_copied_pruned_and_watched(plane: ControlPlane) -> None:
+    names = [back_up(plane, "ctl1") for _ in range(3)]
+    assert on(plane.lab, "ctl1", "ls", "-A", "/var/backups/fournines").split() == names[1:]
+    for holder in HOLDERS:
+        held = on(plane.lab, holder, "ls", "-A", copies.DIRECTORY).split()
+        assert [name for name in held if "ctl1" in name] == names[1:]
     assert not_holding(plane) == []
     for node in CONTROLLERS:
-        on(plane.lab, node, "sh", "-c", "date -d '2 days ago' +%s >/var/lib/fournines/last-backup")
-    assert not_holding(plane) == ["the last backup is at most 36 hours old"]
-    on(plane.lab, "ctl1", "systemctl", "start", "fournines-backup.service")
+        on(plane.lab, node, "sh", "-c", f"date -d '2 days ago' '+%s old' >{schedule.LAST_SUCCESS}")
+    on(plane.lab, "far1", "sh", "-c", f"touch -d '2 days ago' {copies.DIRECTORY}/*")
+    assert not_holding(plane) == ["the last backup is at most 36 hours old",
+                                  "each node that stores backups got one within 36 hours"]
+    back_up(plane, "ctl1")
 
 
-def test_a_scheduled_backup_also_brings_the_operators_files_back(plane: ControlPlane) -> None:
+def test_the_identity_and_the_surviving_nodes_are_enough_for_a_restore(plane: ControlPlane) -> None:
     before, text = state(plane), plane.file.read_text()
-    on(plane.lab, "ctl1", "systemctl", "start", "fournines-backup.service")
-    shutil.copy(Paths().lab("backups").node("ctl1").srv / "copied", plane.file.parent / "copied")
+    on(plane.lab, "far1", "systemctl", "stop", copies.UNIT)
+    newest = back_up(plane, "ctl2")   # only far2 gets it
+    on(plane.lab, "far1", "systemctl", "start", copies.UNIT)
+    ssh_config = plane.lab.ssh_config
     succeed(plane, "lab", "reinstall", *CONTROLLERS)
     shutil.rmtree(plane.file.parent / ".fournines")
     plane.file.unlink()
 
-    succeed(plane, "restore", "copied", plane.file, "--yes")
+    fetched = plane.run("fetch-backup", "--from", "far1", "--from", "far2", "--ssh-config", ssh_config)
+    assert fetched.out.strip() == newest, fetched.err
+    succeed(plane, "restore", newest, plane.file, "--yes")
 
     assert plane.file.read_text() == text
     assert state(plane) == before
+    assert not_holding(plane) == []
+    plane.assert_no_plan()
 
 
 def not_holding(plane: ControlPlane) -> list[str]:

@@ -98,6 +98,8 @@ class Restore:
     """The steps of an apply that run even if the loaded data satisfy them."""
     after: Callable[[Site], Work] | None = None
     """Once the services run."""
+    last: tuple[str, ...] = ()
+    """The steps of an apply that wait until the restore has finished. No other step may need them."""
 
 
 @dataclass(frozen=True, slots=True)

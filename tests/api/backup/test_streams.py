@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import fcntl
 import itertools
-from types import SimpleNamespace
 
 import pytest
 
@@ -17,9 +16,8 @@ from fournines.nodes.transport import CommandTransport
 
 @pytest.fixture
 def streams() -> Streams:
-    context = SimpleNamespace(stop=asyncio.Event(), notice=print,
-                              store=SimpleNamespace(mask=lambda text: text.replace("hunter2", "***")))
-    return Streams(context, {"ctl1": CommandTransport("ctl1")})
+    return Streams({"ctl1": CommandTransport("ctl1")}, asyncio.Event(), print,
+                   lambda text: text.replace("hunter2", "***"))
 
 
 async def test_both_directions_flow_at_once(streams):
@@ -59,7 +57,7 @@ async def test_half_an_input_never_looks_complete(streams, tmp_path, error):
         yield bytes(4 << 20)
         if error is Refused:
             raise Refused("damaged")
-        streams.context.stop.set()
+        streams.stop.set()
         yield from itertools.repeat(bytes(1 << 20))
 
     argv = ("flock", str(tmp_path / "lock"), *pipeline('cat >/dev/null; touch "$1"', str(tmp_path / "done")))

@@ -6,14 +6,17 @@ import json
 import os
 import shutil
 import subprocess
+from itertools import chain
 from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
 
 from fournines.api.context import Opened, load
+from fournines.api.operations.backup import restoring
 from fournines.api.operations.backup.archive import read_archive
 from fournines.api.operations.backup.unpacking import unpack
+from fournines.api.operations.operation import Context
 from fournines.blueprint.snapshot import Snapshot
 from fournines.errors import ClusterFileError
 from fournines.findings import Severity
@@ -23,12 +26,6 @@ from fournines.layers.backup.spec import BackupSpec
 from tls_cluster import EXAMPLES, OWN, cluster_file, write_own
 
 NOW_S = 1_800_000_000
-
-
-@pytest.fixture(autouse=True)
-def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setenv("HOME", str(tmp_path / "home"))
-    monkeypatch.delenv("FOURNINES_IDENTITY", raising=False)
 
 
 def scheduled(folder: Path, settings: str = "{}", example: str = "three-controllers") -> Opened:
@@ -42,6 +39,7 @@ def scheduled(folder: Path, settings: str = "{}", example: str = "three-controll
     ("{directory: /a/../etc}", "cloud", "absolute path"), ("{keep: 0}", "cloud", "1 or more"),
     ("{copy: [rsync, 'vault:']}", "cloud", "has no {}"), ("{warn_after_hours: 24}", "cloud", "25 or more"),
     ("{nodes: [cmp1]}", "cloud", "not a controller"), ("{images: false}", "cloud", "no layer images"),
+    ("{copy_to: [ctl1]}", "cloud", "is a controller"), ("{copy_to: [cmp9]}", "cloud", "not a node"),
     ("{}", "guide-two-node", "active-passive")])
 def test_wrong_settings_are_refused(tmp_path, settings, example, said):
     with pytest.raises(ClusterFileError) as raised:
@@ -56,8 +54,9 @@ def test_the_allowed_age_follows_the_longest_interval():
 
 
 @pytest.mark.parametrize(("last", "result", "truths"), [
-    (NOW_S - 35 * 3600, "success", [True, True]), (NOW_S - 37 * 3600, "success", [False, True]),
-    ("", "success", [False, True]), (NOW_S, "exit-code", [True, False])])
+    (f"{NOW_S - 35 * 3600} a", "success", [True, True]), (f"{NOW_S - 37 * 3600} a", "success", [False, True]),
+    ("", "success", [False, True]), (NOW_S, "success", [False, True]),
+    (f"{NOW_S} a", "exit-code", [True, False])])
 def test_verify_warns_about_an_old_or_failed_backup(tmp_path, last, result, truths):
     invariants = [each for each in scheduled(tmp_path).blueprint_with_placeholders().invariants
                   if "backup" in each.name]
@@ -83,6 +82,7 @@ def settings(tmp_path: Path) -> dict:
     assert (first.mode, first.secret, b"AGE-SECRET-KEY" in first.content) == (0o600, True, False)
     made = json.loads(first.content)
     return {**made, "directory": str(tmp_path / "backups"), "last_success": str(tmp_path / "last"),
+            "holders": {}, "copy": ["true", "{}"],
             "datasets": [{**each, "ready": ["true"], "dump": ["echo", each["name"]]}
                          for each in made["datasets"]]}
 
@@ -96,7 +96,7 @@ def test_an_archive_from_a_node_rebuilds_the_operators_directory(settings, tmp_p
     again = unpack(archive, tmp_path / "new" / "cloud.yaml")
     assert again.cluster == original.cluster
     assert again.secrets(again.store()) == original.secrets(original.store())
-    assert (tmp_path / "last").read_text() == f"{NOW_S}\n"
+    assert (tmp_path / "last").read_text() == f"{NOW_S} cloud-20270115T080000Z-ctl1.tar.age\n"
 
 
 @pytest.mark.tool("age", "age")
@@ -121,9 +121,24 @@ def test_only_this_nodes_oldest_archives_are_removed_and_only_after_a_success(se
         with pytest.raises(scheduled_backup.Failed, match="only 4096 MiB free"):
             scheduled_backup.back_up(settings, NOW_S + 9)
     assert set(os.listdir(directory)) == kept
-    with pytest.raises(scheduled_backup.Failed, match="was not copied"):
-        scheduled_backup.back_up({**settings, "copy": ["false", "{}"]}, NOW_S + 9)
-    assert (tmp_path / "last").read_text() == f"{NOW_S + 2}\n"
+    for copy, said in ((["false", "{}"], "false failed"), (["no-such-program", "{}"], "cannot run"),
+                       ([], "not on a network file system")):
+        with pytest.raises(scheduled_backup.Failed, match=f"was not copied: .*{said}"):
+            scheduled_backup.back_up({**settings, "copy": copy}, NOW_S + 9)
+    assert (tmp_path / "last").read_text().startswith(f"{NOW_S + 2} ")
+
+
+def test_a_restore_takes_no_backup_before_it_has_finished(tmp_path):
+    opened = scheduled(tmp_path, example="cloud")
+    context = Context(opened, {})
+    for partial in (restoring.up_to(restoring.held_back(context.site), context.blueprint),
+                    restoring._starting(context.site, context.blueprint)):
+        assert schedule.FIRST not in {*partial.needs, *chain(*partial.needs.values())}
+    assert [stage.title for stage in restoring._afterwards(context)] == [schedule.FIRST]
+
+
+def test_without_a_place_no_first_backup_fails_an_apply_or_a_restore(tmp_path):
+    assert schedule.FIRST not in scheduled(tmp_path).blueprint_with_placeholders().needs
 
 
 @pytest.mark.tool("systemd-analyze", "systemd")

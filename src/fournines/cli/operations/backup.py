@@ -1,4 +1,4 @@
-"""``fournines backup`` and ``fournines restore``."""
+"""``fournines backup``, ``fournines fetch-backup`` and ``fournines restore``."""
 
 from __future__ import annotations
 
@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 
 def add_to(app: typer.Typer) -> None:
     app.command()(backup)
+    app.command()(fetch_backup)
     app.command()(restore)
 
 
@@ -46,6 +47,30 @@ def backup(
     operation = taking.backup(output, images=not no_images, via=via, ssh_config=ssh_config)
     return run_operation(open_cluster(file), operation, dry_run=dry_run, as_json=as_json, via=via,
                          ssh_config=ssh_config, yes=yes, verbose=verbose)
+
+
+def fetch_backup(
+        file: MaybeFile = None,
+        hosts: Annotated[list[str] | None, typer.Option(
+            "--from", metavar="[USER@]HOST[:PORT]",
+            help="Read this node over SSH, without a cluster file. Can be repeated.")] = None,
+        output: Annotated[Path, typer.Option(
+            "--output", "-o", metavar="DIRECTORY", help="Where to write the archive.")] = Path(),
+        via: ViaOption = Via.AUTO, ssh_config: SshConfig = None) -> int:
+    """Fetch the newest intact scheduled backup from the nodes that store copies, and print its path.
+
+    It needs no controller, and changes no node.
+
+    Example: `fournines fetch-backup --from cmp1 --from cmp2`
+    """
+    from fournines.api.operations.backup import fetching
+    from fournines.cli.work import print_note
+
+    if hosts and file:
+        raise FourninesError("--from needs no cluster file", hint="leave out one of them")
+    print(fetching.fetch_backup(hosts or open_cluster(file), output, via=via, ssh_config=ssh_config,
+                                on_notice=print_note))
+    return 0
 
 
 def restore(

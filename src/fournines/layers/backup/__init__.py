@@ -1,20 +1,32 @@
-"""Scheduled backups: a systemd timer on controllers, and a warning when the last backup is too old."""
+"""Scheduled backups: a timer on controllers, copies on other nodes, and a warning when they are old."""
 
 from __future__ import annotations
 
-from fournines.blueprint.contribution import Contribution, Exchange
+from collections.abc import Iterator
+
+from fournines.blueprint.contribution import Contribution, Exchange, SecretKind, SecretNeed
+from fournines.blueprint.operation import Work
+from fournines.blueprint.ports import Port
+from fournines.blueprint.steps import start_of
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
 from fournines.layers.backup.spec import BackupSpec
 from fournines.layers.layer import Layer, Site
-from fournines.layers.lifecycle import Lifecycle, Skip, Stop, Upgrade
+from fournines.layers.lifecycle import Lifecycle, Restore, Skip, Stop, Upgrade
 
 
 def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
-    from fournines.layers.backup import schedule
+    from fournines.layers.backup import copies, schedule
 
     schedule.check(cluster)
-    return Exchange()
+    needs = (SecretNeed(copies.SECRET, SecretKind.PASSWORD),) if copies.holders(cluster) else ()
+    return Exchange(secrets=needs)
+
+
+def _ports(cluster: Cluster, requests: Exchange) -> Iterator[Port]:
+    from fournines.layers.backup import copies
+
+    return copies.ports(cluster, requests)
 
 
 def _contribute(site: Site) -> Contribution:
@@ -23,16 +35,27 @@ def _contribute(site: Site) -> Contribution:
     return schedule.contribute(site)
 
 
+def _leftovers(cluster: Cluster) -> Work:
+    from fournines.layers.backup import schedule
+
+    return schedule.leftovers(cluster)
+
+
 def _lifecycle() -> Lifecycle:
+    from fournines.layers.backup import schedule
+
     return Lifecycle(
         drain=Skip("it has no role"),
         resume=Skip("it has no role"),
         depart=Skip("the members do not know each other"),
         stop=Stop(),
-        restore=Skip("it has no data besides the archives"),
+        # An archive of half-restored data would become the newest copy.
+        restore=Restore(held_back=lambda cluster: (start_of("backup", schedule.TIMER),),
+                        last=(schedule.FIRST,)),
         upgrade=Upgrade(),
         availability=Skip("no service depends on it"))
 
 
 LAYER = Layer("backup", BackupSpec, after=("database", "messaging", "images", "ceph", "ovn", "api"),
-              exchange=_exchange, contribute=_contribute, lifecycle=_lifecycle)
+              exchange=_exchange, contribute=_contribute, ports=_ports, lifecycle=_lifecycle,
+              leftovers=_leftovers)

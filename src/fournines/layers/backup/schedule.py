@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from fournines.artifacts import systemd
 from fournines.blueprint.contribution import Contribution, Invariant, SelfTest
 from fournines.blueprint.files import NodeFile
+from fournines.blueprint.operation import Work
 from fournines.blueprint.predicate import Fact, OnAny, OnEvery, Test
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run, Unit
 from fournines.blueprint.snapshot import Probe, Unreadable
@@ -18,15 +19,18 @@ from fournines.cluster.topology import Cluster
 from fournines.cluster.wording import proposal
 from fournines.errors import ClusterFileError
 from fournines.findings import Finding, Severity
-from fournines.layers.backup import contents
+from fournines.layers.backup import contents, copies
 from fournines.layers.backup.spec import BackupSpec
 from fournines.layers.layer import Site
+from fournines.layers.leftovers import withdraw
+from fournines.layers.retired_units import retire
 from fournines.layers.shipped_library import library, script
 
 UNIT, TIMER = "fournines-backup.service", "fournines-backup.timer"
 SCRIPT, SETTINGS = "/usr/lib/fournines/scheduled_backup.py", "/etc/fournines/backup.json"
 LAST_SUCCESS = "/var/lib/fournines/last-backup"
 LAST, TIMER_ACTIVE = "backup.last", "backup.timer"
+FIRST = "backup: take the first backup"
 _TIMER_FILE = f"/etc/systemd/system/{TIMER}"
 _LONGEST_S = 12 * 3600
 _SPREAD_S = 600
@@ -40,7 +44,7 @@ class LastBackup:
     result: str
     """systemd's word for how the last attempt ended."""
     at_s: int | None
-    """When the last successful one began, in seconds since the epoch."""
+    """When the last one that left the controllers began, in seconds since the epoch."""
     age_hours: float
     """Infinite if there is none."""
 
@@ -61,12 +65,25 @@ def _problems(cluster: Cluster, spec: BackupSpec) -> Iterator[tuple[str, str, st
     for name in spec.nodes:
         if name not in controllers:
             yield f"nodes names {name}, which is not a controller", proposal(name, controllers), ".nodes"
+    others = [node.name for node in cluster.nodes if node.name not in controllers]
+    for name in spec.copy_to:
+        if name in controllers:
+            yield (f"copy_to names {name}, which is a controller",
+                   "name other nodes: a restore begins by reinstalling the controllers", ".copy_to")
+        elif name not in others:
+            yield f"copy_to names {name}, which is not a node", proposal(name, others), ".copy_to"
     for layer in ("database", "messaging"):
         if cluster.pattern(layer) == "active-passive":
             yield (f"scheduled backups need the layer {layer} on every controller, but it is active-passive",
                    "remove the layer backup, and run fournines backup from a timer on your own machine", "")
     if not spec.images and "images" not in cluster.layers:
         yield "images is false, but there is no layer images", "remove images", ".images"
+
+
+def has_place(cluster: Cluster) -> bool:
+    """Whether archives can leave the controllers. Only a node can tell what its ``directory`` is on."""
+    spec = _spec(cluster)
+    return bool(copies.holders(cluster) or spec.copy or spec.directory != BackupSpec().directory)
 
 
 def _nodes(site: Site) -> tuple[str, ...]:
@@ -79,7 +96,7 @@ def _settings(site: Site, spec: BackupSpec, node: str) -> NodeFile:
     datasets = [{"name": each.name, "title": each.title, "ready": each.ready, "dump": each.dump,
                  "harmless": each.harmless} for each in contents.chosen(site, images=spec.images)]
     settings = {"node": node, "directory": spec.directory, "keep": spec.keep, "copy": spec.copy,
-                "last_success": LAST_SUCCESS, "datasets": datasets,
+                "holders": copies.commands(site.cluster), "last_success": LAST_SUCCESS, "datasets": datasets,
                 "description": contents.description(site, images=spec.images),
                 "operator": json.loads(site.secrets.get(contents.OPERATOR_FILES, "{}"))}
     return NodeFile(SETTINGS, json.dumps(settings, indent=1).encode() + b"\n", 0o600, secret=True)
@@ -102,10 +119,10 @@ def _units(spec: BackupSpec) -> tuple[NodeFile, ...]:
 
 
 def parse_last(reply: JsonValue) -> LastBackup:
-    """The age is by the node's own clock."""
+    """The age is by the node's own clock. A time without an archive's name is of one that never left."""
     try:
         result, now, *last = str(reply["stdout"] if isinstance(reply, dict) else "").split()
-        at_s = int(last[0]) if last else None
+        at_s = int(last[0]) if last[1:] else None
         return LastBackup(result, at_s, float("inf") if at_s is None else round((int(now) - at_s) / 3600, 1))
     except (KeyError, ValueError):
         raise Unreadable(f"{LAST_SUCCESS} does not hold a time") from None
@@ -119,24 +136,40 @@ def contribute(site: Site) -> Contribution:
             raise ClusterFileError([Finding(Severity.ERROR, f"{name} does not have {lacking[0]}",
                                             "name one of the first controllers",
                                             where="layers.backup.nodes")])
-    shared = (script("backup", SCRIPT), *library("archive_writer", "data_command"), *_units(spec))
+    shared = (script("backup", SCRIPT), *library("archive_writer", "archive_directory", "data_command"),
+              *_units(spec))
     has_one = OnAny(nodes, Fact(LAST, "at_s", Test.NE, None))
-    remedy = f"read journalctl -u {UNIT} on that node, then run systemctl start {UNIT}"
-    return Contribution(
+    remedy = f"read journalctl -u {UNIT} on a controller, then run systemctl start {UNIT} there"
+    held = copies.contribute(site, spec, nodes, remedy)
+    first = Step(FIRST, On.FIRST, dict.fromkeys(nodes, (Unit("start", UNIT, timeout_s=_LONGEST_S),)),
+                 why="a wrong setting should fail now, not at night", unless=has_one,
+                 until=Gate(has_one, 30.0),
+                 needs=tuple(start_of("backup", unit) for unit in (TIMER, *(s.unit for s in held.services))))
+    return replace(
+        held,
         packages=dict.fromkeys(nodes, site.distribution.packages.backup),
-        files={name: (*shared, _settings(site, spec, name)) for name in nodes},
+        files={**held.files, **{name: (*shared, _settings(site, spec, name), *copies.sender_files(site, name))
+                                for name in nodes}},
         services=(Service(TIMER, nodes, (_TIMER_FILE, f"/etc/systemd/system/{UNIT}"),
-                          Gate(Fact(TIMER_ACTIVE), 30.0)),),
-        steps=(Step("backup: take the first backup", On.FIRST,
-                    dict.fromkeys(nodes, (Unit("start", UNIT, timeout_s=_LONGEST_S),)),
-                    why="a wrong setting should fail now, not at night", unless=has_one,
-                    until=Gate(has_one, 30.0), needs=(start_of("backup", TIMER),)),),
+                          Gate(Fact(TIMER_ACTIVE), 30.0)), *held.services),
+        steps=(first,) if has_place(site.cluster) else (),
         probes=(Probe(LAST, dict.fromkeys(nodes, Run(("sh", "-c", _PRINT_LAST, "sh", UNIT, LAST_SUCCESS))),
-                      parse_last), active(TIMER_ACTIVE, TIMER, nodes)),
+                      parse_last), active(TIMER_ACTIVE, TIMER, nodes), *held.probes),
         invariants=(
             Invariant(f"the last backup is at most {spec.max_age_hours:g} hours old",
                       OnAny(nodes, Fact(LAST, "age_hours", Test.LE, spec.max_age_hours)), remedy,
                       Severity.WARNING),
             Invariant("the last scheduled backup succeeded on every node that takes them",
-                      OnEvery(nodes, Fact(LAST, "result", Test.EQ, "success")), remedy, Severity.WARNING)),
+                      OnEvery(nodes, Fact(LAST, "result", Test.EQ, "success")), remedy, Severity.WARNING),
+            *held.invariants),
         self_tests=(SelfTest("backup", (Fact(LAST, "at_s"),), nodes),))
+
+
+def leftovers(cluster: Cluster) -> Work:
+    """The archives stay, also on a node that no longer gets copies."""
+    spec, controllers = cluster.spec(BackupSpec), tuple(node.name for node in cluster.controllers)
+    idle = tuple(name for name in controllers if spec is None or (spec.nodes and name not in spec.nodes))
+    in_use = {*controllers, *(node.name for node in copies.holders(cluster))}
+    others = tuple(node.name for node in cluster.nodes if node.name not in in_use)
+    ended = retire("backup", (TIMER,), idle).then(withdraw("backup", SETTINGS, idle)) if idle else Work()
+    return ended + (retire("backup", (copies.UNIT,), others) if others else Work())

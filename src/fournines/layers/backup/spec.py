@@ -9,8 +9,7 @@ from fournines.cluster.changes.impact import REMOVED, Harmless, disruptive
 from fournines.cluster.notation import Wrong, shown
 
 _DAY_MINUTES = 24 * 60
-_LEFT = disruptive("the timers go on, and write archives with an outdated cluster file",
-                   "disable them on the controllers", REMOVED)
+_ENDED = disruptive("no more backups are taken", case=REMOVED)
 
 
 @dataclass(frozen=True, slots=True)
@@ -18,18 +17,20 @@ class BackupSpec:
     """Scheduled backups. Each controller writes a complete archive, encrypted for the operator's identity.
 
     at: times of day in UTC, such as "02:30". nodes: the controllers that take backups, by default all.
-    directory: where they are written. keep: how many archives each node keeps. images: whether they hold the
-    files of the layer images. copy: a program and its arguments, which copy a new archive off the node; {}
-    stands for its path. warn_after_hours: the age of the last backup at which verify warns, by default one
-    and a half times the longest interval."""
+    directory: where they are written. keep: how many archives of each controller are kept, there and on each
+    node of copy_to. images: whether they hold the files of the layer images. copy_to: the nodes that store a
+    copy, which are not controllers; without copy, by default two in different racks. copy: a program and its
+    arguments, which copy a new archive off the controllers; {} stands for its path. warn_after_hours: the age
+    of the last backup at which verify warns, by default one and a half times the longest interval."""
 
-    CHANGES = _LEFT
+    CHANGES = _ENDED
 
     at: Harmless[tuple[str, ...]] = ("02:30",)
     nodes: Harmless[tuple[str, ...]] = ()
     directory: Harmless[str] = "/var/backups/fournines"
     keep: Harmless[int] = 7
     images: Harmless[bool] = True
+    copy_to: Harmless[tuple[str, ...]] = ()
     copy: Harmless[tuple[str, ...]] = ()
     warn_after_hours: Harmless[int] = 0
 

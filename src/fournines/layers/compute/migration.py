@@ -1,7 +1,6 @@
 """SSH between computes, for live migration and resize.
 
-A second sshd admits only the user nova, with a key and a host key that all computes share. The operator's
-own sshd and keys are not touched.
+A second sshd admits only the user nova, with a key and a host key that all computes share.
 """
 
 from __future__ import annotations
@@ -9,11 +8,11 @@ from __future__ import annotations
 import hashlib
 from functools import lru_cache
 
-from fournines.artifacts import systemd
-from fournines.artifacts.document import notice
 from fournines.blueprint.files import NodeFile
 from fournines.cluster.topology import Node
+from fournines.layers import second_sshd
 from fournines.layers.layer import Site
+from fournines.layers.second_sshd import text
 
 UNIT, PORT = "fournines-nova-ssh.service", 8022
 SECRET = "compute.migration"  # noqa: S105 - its name in the secret store
@@ -37,10 +36,6 @@ def _key_pair(secret: str, purpose: str) -> tuple[bytes, bytes]:
             key.public_key().public_bytes(formats.Encoding.OpenSSH, formats.PublicFormat.OpenSSH))
 
 
-def _text(*lines: str) -> bytes:
-    return (notice() + "".join(f"{line}\n" for line in lines)).encode()
-
-
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     """Both ends. The client settings are system-wide, because libvirtd connects as root and Nova as nova."""
     (user_key, user_public), (host_key, host_public) = (
@@ -49,26 +44,14 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     return (
         NodeFile(_USER_KEY, user_key, 0o600, "nova", "nova", secret=True),
         NodeFile(_HOST_KEY, host_key, 0o600, secret=True),
-        NodeFile(_AUTHORIZED, _text(f'restrict,from="{sources}" {user_public.decode()}')),
-        NodeFile(_KNOWN_HOSTS, _text(f"nova {host_public.decode()}")),
-        NodeFile("/etc/ssh/ssh_config.d/fournines-nova.conf", _text(
+        NodeFile(_AUTHORIZED, text(f'restrict,from="{sources}" {user_public.decode()}')),
+        NodeFile(_KNOWN_HOSTS, text(f"nova {host_public.decode()}")),
+        NodeFile("/etc/ssh/ssh_config.d/fournines-nova.conf", text(
             "Match user nova", f"    Port {PORT}", f"    IdentityFile {_USER_KEY}", "    HostKeyAlias nova",
             f"    UserKnownHostsFile {_KNOWN_HOSTS}", "    StrictHostKeyChecking yes", "    BatchMode yes")),
-        NodeFile(_CONFIG, _text(
+        NodeFile(_CONFIG, text(
             f"ListenAddress {node.management}:{PORT}", f"HostKey {_HOST_KEY}", "AllowUsers nova",
             f"AuthorizedKeysFile {_AUTHORIZED}", "AuthenticationMethods publickey", "UsePAM yes",
             "PidFile none", "Subsystem sftp internal-sftp")),
-        NodeFile(_UNIT_FILE, systemd.emit(_unit(site)).encode()),
+        NodeFile(_UNIT_FILE, second_sshd.unit(site, "SSH for Nova's migrations", _CONFIG)),
     )
-
-
-def _unit(site: Site) -> systemd.Document:
-    return systemd.document({
-        "Unit": {"Description": "SSH for Nova's migrations", "After": "network-online.target",
-                 "Wants": "network-online.target", "StartLimitIntervalSec": 0},
-        "Service": {"Type": "notify", "ExecStart": systemd.command(("/usr/sbin/sshd", "-D", "-f", _CONFIG)),
-                    "RuntimeDirectory": "sshd", "RuntimeDirectoryPreserve": True,
-                    "KillMode": "process",   # a restart leaves running migrations alone
-                    "Restart": "always", "RestartSec": site.timers.seconds("systemd.restart_delay")},
-        "Install": {"WantedBy": "multi-user.target"},
-    })

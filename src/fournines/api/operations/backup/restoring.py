@@ -69,10 +69,21 @@ def _reset(context: Context) -> Work:
                              else life.restore)
 
 
-def _repeating(site: Site, blueprint: Blueprint) -> Blueprint:
-    repeated = {name for each in _entries(site).values() for name in each.repeated}
+def _last(site: Site) -> set[str]:
+    return {name for each in _entries(site).values() for name in each.last}
+
+
+def _starting(site: Site, blueprint: Blueprint) -> Blueprint:
+    """The apply that follows the load."""
+    repeated, last = {name for each in _entries(site).values() for name in each.repeated}, _last(site)
     return replace(blueprint, steps=tuple(replace(step, unless=None) if step.name in repeated else step
-                                          for step in blueprint.steps))
+                                          for step in blueprint.steps if step.name not in last))
+
+
+def _afterwards(context: Context) -> list[Stage]:
+    last = _last(context.site)
+    return [Steps(step.name, Work((replace(step, needs=()),)))
+            for step in context.blueprint.steps if step.name in last]
 
 
 @dataclass(slots=True)
@@ -104,14 +115,15 @@ class _Restore:
                    ] if self.progress.phase is Phase.LOADING else []
         upgrade = "" if header.release == context.site.release.name else (
             f"migrate the schemas from {header.release} to {context.site.release.name}, and ")
-        last = context.of_layers({layer: each.after for layer, each in _entries(context.site).items()
-                                  if each.after})
+        after = context.of_layers({layer: each.after for layer, each in _entries(context.site).items()
+                                   if each.after})
         return [*loading, Local("record that all data are loaded", partial(self._enter, Phase.LOADED)),
-                Apply(f"{upgrade}start the services", adapt=partial(_repeating, context.site)),
-                *([Steps("load what needs the running services", last)] if last.steps else []),
+                Apply(f"{upgrade}start the services", adapt=partial(_starting, context.site)),
+                *([Steps("load what needs the running services", after)] if after.steps else []),
                 *(self.instances.after_nova() if has_instances else ()),
                 *(data_migrations(context) if upgrade else ()),
-                Local("record the restore as finished", partial(self._enter, Phase.FINISHED))]
+                Local("record the restore as finished", partial(self._enter, Phase.FINISHED)),
+                *_afterwards(context)]
 
     def _late_computes(self, context: Context) -> list[Stage]:
         """What an earlier run could not do, because these computes did not answer."""

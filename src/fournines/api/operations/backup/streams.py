@@ -7,12 +7,14 @@ from __future__ import annotations
 
 import asyncio
 import json
+import math
 from collections.abc import AsyncIterator, Callable, Iterator, Mapping, Sequence
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
 from fournines.api.connection import Via, leave, transports_of
+from fournines.api.context import Notify
 from fournines.api.operations.operation import Context
 from fournines.blueprint.datasets import Dataset
 from fournines.blueprint.requests import Failed, Run
@@ -54,18 +56,21 @@ async def ready_node(context: Context, dataset: Dataset, among: Sequence[str]) -
 class Streams:
     """Transports to the nodes, beside those of the agents."""
 
-    context: Context
     transports: Mapping[str, Transport]
+    stop: asyncio.Event
+    notice: Notify
+    mask: Callable[[str], str]
 
     async def run(self, node: str, what: str, argv: Sequence[str], *, source: Iterator[bytes] | None = None,
-                  sink: Callable[[bytes], object] = len, harmless: str = "") -> int:
+                  sink: Callable[[bytes], object] = len, harmless: str = "",
+                  most_bytes: float = math.inf) -> int:
         """Return the number of bytes moved. ``what`` completes "cannot ...", as ``read the databases``.
 
         Raises ``NodeError`` or ``Interrupted``. The node kills the command when the connection ends.
         """
         package, _, module = data_command.__name__.rpartition(".")
         channel = await send_program(self.transports[node], program(package, module), READY)
-        transfer = _Transfer(channel)
+        transfer = _Transfer(channel, most_bytes)
         channel.writer.write(frame(json.dumps({"argv": argv, "harmless": harmless}).encode()))
         sending = asyncio.create_task(transfer.send(source or iter(())))
         receiving = asyncio.create_task(transfer.receive(sink))
@@ -84,7 +89,7 @@ class Streams:
                 task.cancel()
             await asyncio.gather(sending, receiving, return_exceptions=True)
         if problem:
-            raise RequestFailed(node, self.context.store.mask(f"cannot {what}: {problem}"),
+            raise RequestFailed(node, self.mask(f"cannot {what}: {problem}"),
                                 hint="fix the cause, then run the same command again")
         return transfer.moved
 
@@ -96,7 +101,7 @@ class Streams:
             await asyncio.wait((receiving,), timeout=_TICK_S)
             if sending.done():
                 sending.result()
-            if self.context.stop.is_set():
+            if self.stop.is_set():
                 raise Interrupted("interrupted", hint="run the same command again")
             if transfer.moved != moved:
                 moved, moved_at_s = transfer.moved, clock()
@@ -105,7 +110,7 @@ class Streams:
                                           f"{size_text(moved)}", hint="see fournines status")
             if clock() - told_at_s > _NOTICE_S:
                 told_at_s = clock()
-                self.context.notice(f"{node}: {what}: {size_text(moved)} so far")
+                self.notice(f"{node}: {what}: {size_text(moved)} so far")
 
 
 @dataclass(slots=True)
@@ -113,6 +118,7 @@ class _Transfer:
     """Both directions of one command. The source and the sink may block, so they run in threads."""
 
     channel: Channel
+    most_bytes: float
     moved: int = 0
     abandoned: bool = False
 
@@ -136,6 +142,8 @@ class _Transfer:
     async def receive(self, sink: Callable[[bytes], object]) -> str | None:
         """Why the command failed, an empty string, or None if the connection ended first."""
         while data := await self._read():
+            if self.moved + len(data) > self.most_bytes:
+                return f"it sent more than {size_text(int(self.most_bytes))}"
             if not self.abandoned:
                 await asyncio.to_thread(sink, data)
                 self.moved += len(data)
@@ -154,6 +162,6 @@ async def streams(context: Context, via: Via, ssh_config: Path | None) -> AsyncI
     """Connections are made on demand, and closed afterwards."""
     transports = transports_of(context.opened, via, ssh_config)
     try:
-        yield Streams(context, transports)
+        yield Streams(transports, context.stop, context.notice, context.mask)
     finally:
         await leave({}, transports)

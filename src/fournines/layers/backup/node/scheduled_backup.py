@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Takes one backup on this node, encrypts it with age(1), and removes this node's oldest ones.
+"""Takes one backup on this node, encrypts it with age(1), copies it off, and removes this node's oldest ones.
 
     scheduled_backup.py SETTINGS
 
@@ -9,39 +9,28 @@ The node has only the operator's public key, so it cannot read its archives. Use
 from __future__ import annotations
 
 import base64
+import hashlib
 import json
-import os
-import re
-import shutil
 import subprocess
 import sys
 import time
+from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import IO, Any
 
 sys.path.append("/usr/lib/fournines/python")   # see shipped_library.py
 from fournines.layers.node import data_command
-from fournines.layers.node.archive_writer import SUFFIX, ArchiveWriter, file_name
+from fournines.layers.node.archive_directory import Failed, prune, refuse_full, whole_file
+from fournines.layers.node.archive_writer import ArchiveWriter, file_name
 
-RESERVE_BYTES = 5 << 30
-
-
-class Failed(Exception):
-    """No archive was kept."""
-
-
-def refuse_full(directory: Path) -> None:
-    """The database may be on the same file system, so a tenth of it, up to 5 GiB, stays free."""
-    usage = shutil.disk_usage(directory)
-    if usage.free < min(usage.total // 10, RESERVE_BYTES):
-        raise Failed(f"{directory} has only {usage.free >> 20} MiB free: free some space, or lower keep")
+NETWORK_FILE_SYSTEMS = ("nfs", "nfs4", "cifs", "smb3", "ceph", "fuse.ceph-fuse", "fuse.sshfs")
 
 
 def dump(settings: dict[str, Any], into: IO[bytes], at_s: float) -> None:
     """Write the plain text of the archive."""
     def write(data: bytes) -> None:
-        refuse_full(Path(settings["directory"]))
+        refuse_full(Path(settings["directory"]), len(data))
         into.write(data)
 
     operator = settings["operator"]
@@ -57,52 +46,65 @@ def dump(settings: dict[str, Any], into: IO[bytes], at_s: float) -> None:
 
 
 def write_archive(settings: dict[str, Any], path: Path, at_s: float) -> None:
-    """The archive appears complete or not at all. The next run overwrites what a killed one left."""
-    partial = path.with_name(f".{settings['description']['cluster']}-{settings['node']}.partial")
-    try:
-        with partial.open("wb") as sealed:
-            with suppress(BrokenPipeError), subprocess.Popen(
-                    ("age", "--recipient", settings["operator"]["recipient"]), stdin=subprocess.PIPE,
-                    stdout=sealed) as age:
-                assert age.stdin is not None
-                dump(settings, age.stdin, at_s)
-            if age.wait():
-                raise Failed(f"age failed with exit status {age.returncode}")
-            os.fsync(sealed.fileno())
-        partial.replace(path)
-    finally:
-        partial.unlink(missing_ok=True)
-    directory = os.open(path.parent, os.O_RDONLY)
-    try:
-        os.fsync(directory)   # before older archives are removed
-    finally:
-        os.close(directory)
+    with whole_file(path, settings["description"]["cluster"], settings["node"]) as sealed:
+        with suppress(BrokenPipeError), subprocess.Popen(
+                ("age", "--recipient", settings["operator"]["recipient"]), stdin=subprocess.PIPE,
+                stdout=sealed) as age:
+            assert age.stdin is not None
+            dump(settings, age.stdin, at_s)
+        if age.wait():
+            raise Failed(f"age failed with exit status {age.returncode}")
 
 
-def prune(newest: Path, cluster: str, node: str, keep: int) -> None:
-    """The directory may be shared, so other nodes' and clusters' archives stay."""
-    ours = re.compile(rf"{re.escape(cluster)}-\d{{8}}T\d{{6}}Z-{re.escape(node + SUFFIX)}")
-    older = sorted(path for path in newest.parent.iterdir() if ours.fullmatch(path.name) and path != newest)
-    for path in older[:max(0, len(older) + 1 - keep)]:
-        path.unlink()
-        print(f"removed {path}")
+def send(path: Path, holder: str, ssh: Sequence[str]) -> bool:
+    """Whether that node has stored it. ``receive_backup.py`` is the far end."""
+    with path.open("rb") as archive:
+        digest = hashlib.file_digest(archive, "sha256").hexdigest()
+    with path.open("rb") as archive:
+        status = subprocess.run((*ssh, f"{path.name} {path.stat().st_size} {digest}"), stdin=archive,
+                                stdout=subprocess.DEVNULL, check=False).returncode
+    print(f"cannot copy it to {holder}: ssh failed with exit status {status}" if status
+          else f"copied it to {holder}")
+    return not status
+
+
+def run_copy(path: Path, copy: Sequence[str]) -> str:
+    """Why the operator's command failed, or an empty string."""
+    try:
+        status = subprocess.run([str(path) if word == "{}" else word for word in copy],
+                                stdin=subprocess.DEVNULL, check=False).returncode
+    except OSError as error:
+        return f"cannot run {copy[0]}: {error.strerror}"
+    return f"{copy[0]} failed with exit status {status}" if status else ""
+
+
+def is_remote(directory: Path) -> bool:
+    """An unmounted directory is on the controller's own disk. An automounter's entry is listed first."""
+    kinds = subprocess.run(("findmnt", "--noheadings", "--output=FSTYPE", "--target", str(directory)),
+                           capture_output=True, text=True, check=False).stdout.split()
+    return bool(kinds) and kinds[-1] in NETWORK_FILE_SYSTEMS
 
 
 def back_up(settings: dict[str, Any], at_s: float) -> None:
-    """A backup counts only once it is copied off the node, if the settings say so."""
+    """A backup counts only once it is off the controllers. One node that takes its copy is enough."""
     directory, cluster = Path(settings["directory"]), settings["description"]["cluster"]
+    record, copy = Path(settings["last_success"]), settings["copy"]
     directory.mkdir(0o700, parents=True, exist_ok=True)
     path = directory / file_name(cluster, at_s, settings["node"])
     write_archive(settings, path, at_s)
-    print(f"wrote {path}, {path.stat().st_size} bytes")
-    prune(path, cluster, settings["node"], settings["keep"])
-    if copy := [str(path) if word == "{}" else word for word in settings["copy"]]:
-        status = subprocess.run(copy, stdin=subprocess.DEVNULL, check=False).returncode
-        if status:
-            raise Failed(f"{path} was not copied: {copy[0]} failed with exit status {status}")
-    draft = Path(f"{settings['last_success']}.new")
-    draft.write_text(f"{int(at_s)}\n")
-    draft.replace(settings["last_success"])
+    print(f"wrote {path}, {path.stat().st_size} bytes", flush=True)
+    sent = [send(path, holder, ssh) for holder, ssh in settings["holders"].items()]
+    problem = run_copy(path, copy) if copy else ""
+    has_left = any(sent) or bool(copy and not problem) or is_remote(directory)
+    if has_left:
+        draft = Path(f"{record}.new")
+        draft.write_text(f"{int(at_s)} {path.name}\n")
+        draft.replace(record)
+    prune(path, cluster, settings["node"], settings["keep"],
+          spared=record.read_text().split()[1:] if record.exists() else ())
+    if problem or not has_left:
+        raise Failed(f"{path} was not copied: " + (problem or (
+            "no node has stored it" if sent else f"{directory} is not on a network file system")))
 
 
 if __name__ == "__main__":
