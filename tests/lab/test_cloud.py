@@ -152,8 +152,8 @@ def test_a_restore_on_blank_controllers_brings_everything_back(plane: ControlPla
     assert said.code == 0, said.out + said.err
     assert listed() == before
     openstack(plane, "image", "save", "--file", "saved", "test")   # the client compares the checksum
-    openstack(plane, "server", "reboot", "--hard", "--wait", "test")
     assert in_guest(plane, address, "sudo head -n 1 /dev/vdb") == "before-the-backup"
+    in_guest(plane, address, "echo after-the-restore | sudo dd of=/dev/vdb conv=fsync")
     plane.assert_no_plan()
 
 

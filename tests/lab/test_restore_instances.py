@@ -79,7 +79,8 @@ def test_every_instance_runs_once_and_nova_names_its_host(plane: ControlPlane) -
     assert [each["id"] for each in result["unknown_instances"]] == [ids["late"]]
     assert (result["unknown_volumes"], result["unchecked_computes"]) == ([f"volume-{volume}"], [dead])
     assert providers(plane, ids["test"]) == ["cmp3"]
-    client(plane, "server reboot --hard --wait test")
+    assert sorted(result["rebooted_instances"]) == sorted((ids["test"], ids["started"]))
+    assert result["stalled_instances"] == []
     assert in_guest(plane, address, "sudo head -n 1 /dev/vdb") == "before-the-backup"
 
     plane.lab.machine(dead).power_on()

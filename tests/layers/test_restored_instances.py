@@ -16,6 +16,7 @@ from fournines.layers.compute.restore.reconcile import (
     corrections,
     unknown_domains,
     unrecorded_attachments,
+    with_lost_sessions,
 )
 
 ACTIVE = Record("a", "web", "cmp1", "active", 1)
@@ -51,6 +52,14 @@ def test_an_instance_that_may_run_on_a_silent_compute_is_locked():
     assert str(found) == ("a 'web': error on cmp1, was active on cmp1; locked, because it may be running on "
                           "cmp2")
     assert corrected(STOPPED, Domain("a", "cmp1", "stopped"), unchecked=["cmp2"]).held
+
+
+def test_only_known_running_instances_with_a_disk_in_ceph_and_no_lock_are_rebooted():
+    records = [replace(ACTIVE, uuid=name) for name in ("rbd", "local", "off", "twice")]
+    domains = [Domain(name, host, state, uses_rbd=name != "local") for name, host, state in (
+        ("rbd", "cmp2", "active"), ("local", "cmp1", "active"), ("off", "cmp1", "stopped"),
+        ("twice", "cmp1", "active"), ("twice", "cmp2", "active"), ("unknown", "cmp1", "active"))]
+    assert with_lost_sessions(records, corrections(records, domains, []), domains) == ("rbd",)
 
 
 def test_an_instance_that_already_runs_twice_is_locked():

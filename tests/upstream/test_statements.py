@@ -63,6 +63,15 @@ def test_a_restore_moves_and_locks_an_instance_as_nova_reads_it(sandbox: Sandbox
     assert held == replace(new, held=True)
     run(nova_database.correct([Correction(held, new)], [], []))
     assert sandbox.sql("SELECT locked, locked_by FROM nova.instances WHERE deleted = 0") == [(0, None)]
+
+    for _ in range(2):
+        run(nova_database.mark_stalled([SERVER]))
+    for start, message in (("2020-01-01", None), ("2099-01-01", "Error"), ("2099-01-01", None)):
+        assert run(nova_database.STALLED).split() == [SERVER, "active"]
+        sandbox.insert("nova.instance_actions", instance_uuid=SERVER, action="reboot", start_time=start,
+                       **({"message": message} if message else {}))
+    assert run(nova_database.STALLED) == ""
+    run(nova_database.FORGET_STALLED)
     assert sandbox.sql("SELECT `key` FROM nova.instance_system_metadata") == []
 
 

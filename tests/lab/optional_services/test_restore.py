@@ -7,7 +7,7 @@ import pytest
 from lab.cloud import add_services, create_instance
 from lab.controlplane import DEPLOY_TIMEOUT_S, ControlPlane
 from lab.optional_services import heat, octavia
-from lab.optional_services.client import CONTROLLERS, openstack, shown
+from lab.optional_services.client import CONTROLLERS, shown
 from lab.test_backup import succeed
 
 pytestmark = [pytest.mark.on_lab("cloud", area="optional-restore"), pytest.mark.destroys_lab]
@@ -30,7 +30,6 @@ def test_stacks_and_load_balancers_come_back_and_new_ones_work(plane: ControlPla
     assert restored.code == 0, restored.out + restored.err
     assert all(before)
     assert listed() == before
-    openstack(plane, "server reboot --hard --wait test")   # its Ceph session is from the old monitors
     for service in (heat, octavia):
         service.use(plane, "after")
     plane.assert_no_plan()

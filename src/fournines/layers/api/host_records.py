@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 
 from fournines.blueprint.operation import Work
 from fournines.blueprint.requests import NODE_PYTHON, Request
@@ -15,6 +15,7 @@ from fournines.layers.layer import Site
 from fournines.layers.shipped_library import run_once
 
 _COMMAND_S, _PER_INSTANCE_S = 900.0, 60.0
+_REBOOTS, _REBOOT_S = 10, 600.0
 
 
 def requests(site: Site, command: str, controller: str, *, timeout_s: float = _COMMAND_S,
@@ -36,3 +37,15 @@ def rebind(site: Site, controller: str, hosts: Mapping[str, str]) -> Work:
                    timeout_s=_COMMAND_S + _PER_INSTANCE_S * len(hosts))
     return Work((Step("api: move the instances' ports and allocations", On.EACH, {controller: run},
                       why="OVN connects a port only on the compute that it is bound to"),))
+
+
+def hard_reboot(site: Site, controller: str, instances: Sequence[str]) -> Work:
+    """A few at a time, so that their boots do not overload Ceph."""
+    work = Work()
+    for start in range(0, len(instances), _REBOOTS):
+        batch = instances[start:start + _REBOOTS]
+        run = requests(site, "reboot", controller, instances=batch, within_s=_REBOOT_S,
+                       timeout_s=_COMMAND_S + _REBOOT_S)
+        work = work.then(Work((Step(f"api: hard reboot {', '.join(batch)}", On.EACH, {controller: run},
+                                    why="only a new QEMU gets a session with the rebuilt monitors"),)))
+    return work

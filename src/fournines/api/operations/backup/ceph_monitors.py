@@ -45,8 +45,8 @@ async def stages(context: Context, empty_ceph: bool, via: Via, ssh_config: Path 
     if not holders:
         return []
     if "compute" in context.opened.cluster.layers:
-        context.notice("running instances lose their Ceph sessions, so their disks will stall. After the "
-                       "restore, run openstack server reboot --hard for each that is not locked")
+        context.notice("running instances lose their Ceph sessions, so the restore ends with a hard reboot "
+                       "of each that has a disk in Ceph")
     return [Steps("stop the OSDs", backup.before_rebuild(ceph, holders)),
             Local(f"rebuild Ceph's monitor on {ceph.monitors[0]} from the OSDs on {name_list(holders)}",
                   partial(_rebuild, backup.rebuild_commands(context.site, ceph, holders), via, ssh_config))]

@@ -1,6 +1,7 @@
 """The stages of a restore that make Nova's records agree with the computes.
 
-The records are corrected before any Nova service starts. Ports and allocations follow once the APIs answer.
+The records are corrected before any Nova service starts. Ports and allocations follow once the APIs answer,
+and then the reboots of the instances whose disks are stalled.
 """
 
 from __future__ import annotations
@@ -18,7 +19,7 @@ from fournines.blueprint.operation import Work
 from fournines.blueprint.requests import Failed, ReadFile, RemoveFile, Run
 from fournines.blueprint.steps import On, Step
 from fournines.cluster.topology import COMPUTE, Cluster
-from fournines.errors import RequestFailed, Unreachable
+from fournines.errors import FourninesError, RequestFailed, Unreachable
 from fournines.layers import backends
 from fournines.layers.api import host_records
 from fournines.layers.api.services.variants import cinder_backends
@@ -29,6 +30,7 @@ from fournines.layers.database import backup as database
 
 _OUTPUT = "/run/fournines-restore.out"   # a command's reply has only its last 64 KiB
 _COMMAND_S, _MOST_BYTES = 600.0, 256 << 20
+_REBOOTED = ("active", "error")
 VOLUMES = "SELECT COALESCE(_name_id, id) FROM cinder.volumes;"
 
 
@@ -40,10 +42,15 @@ class Instances:
     """The cloud is in use again, so only the instances that an earlier run has locked may change."""
     unchecked: tuple[str, ...] = ()
     """The computes whose domains could not be read."""
+    lost_sessions: bool = False
+    """Ceph's monitors are rebuilt. They refuse the tickets of running instances, whose disks then stall."""
     _database: str = ""
     _domains: list[Domain] = field(default_factory=list)
     _corrections: Sequence[Correction] = ()
     _moved: dict[str, str] = field(default_factory=dict)
+    _with_lost_sessions: Sequence[str] = ()
+    _stalled: dict[str, str] = field(default_factory=dict)
+    """The ``vm_state`` of each instance that is still to be restarted."""
 
     def before_nova(self) -> list[Stage]:
         """They need the loaded databases."""
@@ -52,8 +59,17 @@ class Instances:
 
     def after_nova(self) -> list[Stage]:
         """They need the running APIs."""
+        reboots = (Local("find the instances whose disks are stalled", self._find_stalled),
+                   Steps("hard reboot every running instance that has a disk in Ceph", self._reboot),
+                   Local("check that those instances have restarted", self._check_reboots),
+                   Steps("record the reboots as finished", self._forget_stalled))
         return [Local("find the moved instances, and the volumes that Cinder does not know", self._survey),
-                Steps("move the ports and allocations of the moved instances", self._rebind)]
+                Steps("move the ports and allocations of the moved instances", self._rebind),
+                *(reboots if self.lost_sessions else ())]
+
+    def at_the_end(self) -> list[Stage]:
+        """An instance that cannot start must not keep the restore from being recorded as finished."""
+        return [Local("report the instances that did not restart", self._fail)] if self.lost_sessions else []
 
     async def _compare(self, context: Context) -> None:
         computes = [node.name for node in context.site.cluster.with_role(COMPUTE)]
@@ -63,6 +79,9 @@ class Instances:
         records = nova_database.parse_records(await self._query(context, nova_database.RECORDS))
         changeable = [each for each in records if not self.only_held or (each.held and not each.task_state)]
         self._corrections = reconcile.corrections(changeable, self._domains, self.unchecked)
+        if self.lost_sessions:
+            self._with_lost_sessions = reconcile.with_lost_sessions(changeable, self._corrections,
+                                                                    self._domains)
         unknown = reconcile.unknown_domains(records, self._domains)
         attached = reconcile.unrecorded_attachments(records, self._domains)
         _report(context, "Nova's records that change", [str(each) for each in self._corrections])
@@ -81,6 +100,7 @@ class Instances:
 
     def _correct(self, context: Context) -> Work:
         sql = nova_database.correct(self._corrections, self._domains, self.unchecked)
+        sql += nova_database.mark_stalled(self._with_lost_sessions)
         return Work((Step("compute: record the hosts and states of the domains", On.EACH,
                           {self._database: (Run(database.CLIENT, stdin=sql, timeout_s=_COMMAND_S),)},
                           why="nova-compute would start a second copy of an instance that has moved"),))
@@ -117,6 +137,33 @@ class Instances:
                       {self._database: (Run(database.CLIENT, stdin=nova_database.FINISH_MOVES),)},
                       why="a later run of the restore leaves these instances alone")
         return rebind.then(Work((finish,)))
+
+    async def _find_stalled(self, context: Context) -> None:
+        rows = await self._query(context, nova_database.STALLED)
+        self._stalled = {uuid: state for uuid, state in map(str.split, rows.splitlines())}
+
+    def _reboot(self, context: Context) -> Work:
+        """A reboot would unpause an instance, and Nova refuses it during a rescue or a resize."""
+        running = [uuid for uuid, state in self._stalled.items() if state in _REBOOTED]
+        return host_records.hard_reboot(context.site, self._database, running)
+
+    async def _check_reboots(self, context: Context) -> None:
+        before = self._stalled
+        await self._find_stalled(context)
+        context.result.update(rebooted_instances=[uuid for uuid in before if uuid not in self._stalled],
+                              stalled_instances=list(self._stalled))
+        _report(context, "instances that were not restarted; each needs openstack server reboot --hard",
+                [f"{uuid}: {state}" for uuid, state in self._stalled.items()])
+
+    def _forget_stalled(self, context: Context) -> Work:
+        return Work((Step("compute: record the reboots as finished", On.EACH,
+                          {self._database: (Run(database.CLIENT, stdin=nova_database.FORGET_STALLED),)},
+                          why="a later run of the restore leaves these instances alone"),))
+
+    async def _fail(self, context: Context) -> None:
+        if failed := [uuid for uuid, state in self._stalled.items() if state in _REBOOTED]:
+            raise FourninesError(f"the cloud is restored, but Nova could not reboot {name_list(failed)}",
+                                 hint="see openstack server event list, then reboot each with --hard")
 
     async def _query(self, context: Context, sql: str) -> str:
         if not self._database:

@@ -104,7 +104,9 @@ class _Restore:
         self.progress = await refusals.progress_or_blank(context, self.archive)
         context.result.update(self.archive.summary())
         has_instances = "compute" in context.site.cluster.layers and "nova" in header.services
-        self.instances = Instances(self.progress.phase is Phase.FINISHED, self.progress.unchecked)
+        rebuilds_ceph = context.site.cluster.has_own_ceph and not self.empty_ceph
+        self.instances = Instances(self.progress.phase is Phase.FINISHED, self.progress.unchecked,
+                                   lost_sessions=has_instances and rebuilds_ceph)
         if self.progress.phase is Phase.FINISHED:
             context.notice("this backup has already been restored on these nodes")
             return self._late_computes(context) if self.progress.unchecked else []
@@ -123,7 +125,7 @@ class _Restore:
                 *(self.instances.after_nova() if has_instances else ()),
                 *(data_migrations(context) if upgrade else ()),
                 Local("record the restore as finished", partial(self._enter, Phase.FINISHED)),
-                *_afterwards(context)]
+                *_afterwards(context), *self.instances.at_the_end()]
 
     def _late_computes(self, context: Context) -> list[Stage]:
         """What an earlier run could not do, because these computes did not answer."""
@@ -133,7 +135,8 @@ class _Restore:
         return [Steps(f"prepare {name_list(late)} for the restored controllers", replace(work, steps=steps),
                       batched=True),
                 *self.instances.before_nova(), Apply(), *self.instances.after_nova(),
-                Local("record the computes that were compared", partial(self._enter, Phase.FINISHED))]
+                Local("record the computes that were compared", partial(self._enter, Phase.FINISHED)),
+                *self.instances.at_the_end()]
 
     async def _loading(self, context: Context, datasets: Sequence[Dataset]) -> list[Stage]:
         site = context.site

@@ -4,6 +4,7 @@
     host_records.py disable   schedule no more instances to them
     host_records.py delete    delete their services, agents and resource providers
     host_records.py rebind    move the ports and allocations of instances to the hosts that Nova names
+    host_records.py reboot    hard reboot instances together, and wait; Nova's records tell how each ended
 
 The arguments are JSON on standard input, because they include the password. Every command may be repeated.
 """
@@ -13,11 +14,13 @@ from __future__ import annotations
 import json
 import subprocess
 import sys
+import time
 
 sys.path.append("/usr/lib/fournines/python")   # see shipped_library.py
 from fournines.layers.node.openstack_rest import Json, Refusal, ask, token
 
 WRITE_S = 240.0
+POLL_S = 2.0
 HEAL = ("runuser", "-u", "nova", "--", "nova-manage", "placement", "heal_allocations")
 NOTHING_TO_HEAL = 4
 MICROVERSIONS = {"nova": "compute 2.53", "placement": "placement 1.28"}
@@ -95,6 +98,25 @@ def rebind_ports(cloud: Cloud, instance: str, host: str) -> None:
         cloud.ask("PUT", "neutron", path, {"port": {"binding:host_id": host, "binding:profile": profile}})
 
 
+def reboot(cloud: Cloud, instances: list[str], within_s: float) -> None:
+    """One that Nova refuses, or that its owner deletes meanwhile, does not hold up the others."""
+    def ask_about(instance: str, method: str, path: str = "", body: Json | None = None) -> Json | None:
+        try:
+            return cloud.ask(method, "nova", f"/v2.1/servers/{instance}{path}", body)
+        except Refusal as refusal:
+            if refusal.status not in (404, 409):
+                raise
+        return None
+
+    busy = [each for each in instances
+            if ask_about(each, "POST", "/action", {"reboot": {"type": "HARD"}}) is not None]
+    deadline = time.monotonic() + within_s
+    while busy and time.monotonic() < deadline:
+        time.sleep(POLL_S)
+        busy = [each for each in busy
+                if (shown := ask_about(each, "GET")) and shown["server"]["OS-EXT-STS:task_state"]]
+
+
 def log_in(own: Json | None = None, **login: str) -> tuple[str, Json]:
     """As in ``openstack_rest.cached_login``, but with a new token, which outlasts a long run."""
     try:
@@ -115,6 +137,8 @@ def main(command: str) -> None:
             disable(cloud)
         elif command == "rebind":
             rebind(cloud, arguments["instances"])
+        elif command == "reboot":
+            reboot(cloud, arguments["instances"], arguments["within_s"])
         else:
             delete(cloud, described["project"]["id"])
     except (Refusal, OSError, subprocess.CalledProcessError) as error:

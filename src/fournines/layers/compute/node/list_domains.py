@@ -20,6 +20,7 @@ def describe(domain: Any) -> dict[str, object]:
     off = "suspended" if state == SHUT_OFF and domain.hasManagedSaveImage() else "stopped"
     return {"uuid": domain.UUIDString(), "name": domain.name(), "title": xml.findtext(NOVA_NAME, ""),
             "state": {PAUSED: "paused", SHUT_OFF: off}.get(state, "active"),
+            "uses_rbd": xml.find("devices/disk/source[@protocol='rbd']") is not None,
             "volumes": [serial.text for serial in xml.findall("devices/disk/serial") if serial.text]}
 
 

@@ -24,6 +24,7 @@ class Domain:
     title: str = ""
     """The name that its owner chose."""
     hypervisor: str = ""
+    uses_rbd: bool = False
 
     @property
     def runs(self) -> bool:
@@ -40,4 +41,4 @@ def parse(host: str, output: str) -> tuple[Domain, ...]:
     """Parse the output of ``COMMAND``."""
     found = json.loads(output)
     return tuple(Domain(each["uuid"], host, each["state"], frozenset(each["volumes"]), each["name"],
-                        each["title"], found["hypervisor"]) for each in found["domains"])
+                        each["title"], found["hypervisor"], each["uses_rbd"]) for each in found["domains"])

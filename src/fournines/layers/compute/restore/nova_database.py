@@ -1,6 +1,6 @@
 """The SQL that reads and corrects Nova's records. Nova has no API or command that changes an instance's host.
 
-Two keys in an instance's system metadata carry the work from one run of a restore to the next.
+Three keys in an instance's system metadata carry the work from one run of a restore to the next.
 """
 # ruff: noqa: S608 - every value goes through _text
 
@@ -17,6 +17,8 @@ _HELD = "'fournines_held'"
 """The restore has locked it. The value is the earlier ``locked_by``."""
 _MOVED = "'fournines_moved'"
 """Its ports and allocations are still those of its former compute."""
+_STALLED = "'fournines_stalled'"
+"""Its disks are stalled, unless it has been started since this row was created."""
 _METADATA = "nova.instance_system_metadata"
 _FINISHED = "('confirmed', 'reverted', 'error', 'failed', 'completed', 'cancelled', 'done')"
 _ROW_NUMBER = re.compile(r"instance-([0-9a-f]{8})")
@@ -43,6 +45,21 @@ FINISH_MOVES = f"""
 UPDATE nova.instances i JOIN nova.compute_nodes c ON c.host = i.host AND c.deleted = 0
 SET i.compute_id = c.id, i.node = c.hypervisor_hostname WHERE {_has(_MOVED)};
 DELETE FROM {_METADATA} WHERE `key` = {_MOVED};"""
+# Nova gives an action a message if it fails.
+STALLED = f"""
+SELECT i.uuid, i.vm_state FROM nova.instances i
+JOIN {_METADATA} m ON m.instance_uuid = i.uuid AND m.`key` = {_STALLED}
+WHERE i.deleted = 0 AND i.vm_state != 'stopped' AND NOT (
+    i.vm_state != 'error' AND i.task_state IS NULL AND EXISTS (
+        SELECT 1 FROM nova.instance_actions a WHERE a.instance_uuid = i.uuid
+        AND a.action IN ('reboot', 'start') AND a.start_time >= m.created_at AND a.message IS NULL))
+ORDER BY i.id;"""
+FORGET_STALLED = f"DELETE FROM {_METADATA} WHERE `key` = {_STALLED};"
+
+
+def mark_stalled(instances: Iterable[str]) -> str:
+    """The statements after which ``STALLED`` lists these instances, until each has been restarted."""
+    return "".join(_note(_text(uuid), _STALLED, "''", f"NOT {_has(_STALLED)}") + ";\n" for uuid in instances)
 
 
 def parse_records(output: str) -> tuple[Record, ...]:

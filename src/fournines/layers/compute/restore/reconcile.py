@@ -121,6 +121,13 @@ def _volume_conflict(record: Record, running: Sequence[Domain], users: Mapping[s
     return ""
 
 
+def with_lost_sessions(records: Sequence[Record], changes: Sequence[Correction],
+                       domains: Sequence[Domain]) -> tuple[str, ...]:
+    """The instances whose QEMU had a session with Ceph's former monitors, unless a reboot is unsafe."""
+    free = {record.uuid for record in records} - {each.new.uuid for each in changes if each.hold}
+    return tuple(each.uuid for each in domains if each.runs and each.uses_rbd and each.uuid in free)
+
+
 def unknown_domains(records: Sequence[Record], domains: Sequence[Domain]) -> tuple[Domain, ...]:
     """The instances that were created after the backup. Nova leaves them alone."""
     known = {record.uuid for record in records}
