@@ -38,5 +38,7 @@ layers:
       physnet2: {interface: eno3, vlans: 100-199}
   api:
     services: [keystone, glance, placement, nova, neutron, cinder]
+    quotas: false               # lab
+    scratch: false              # lab
     workers: 1                  # lab
   compute: {}

@@ -22,4 +22,4 @@ layers:
   cache:        {}
   loadbalancer: {}
   images:       {}              # a replicated directory, so every node has every uploaded image
-  api:          {services: [keystone, glance]}
+  api:          {services: [keystone, glance], quotas: false, scratch: false}

@@ -14,6 +14,8 @@ vips:
   internal: 192.168.42.101       # Keepalived and HAProxy, for the database and the broker
   api:      192.168.42.103       # Pacemaker, for the APIs
 
+tls: false                       # TLS needs active-active APIs
+
 nodes:
   - {name: node1, management: 192.168.42.81, replication: 10.0.42.101, rack: r1, power: pdu-a}
   - {name: node2, management: 192.168.42.82, replication: 10.0.42.102, rack: r2, power: pdu-b}
@@ -29,6 +31,8 @@ layers:
   loadbalancer: {}
   api:
     pattern: active-passive
+    quotas: false                # lab
+    scratch: false               # lab
     services: [keystone, glance, cinder, neutron, ceilometer-central]
   network: {}                    # add external_interface: eth2 for an external network
   membership:

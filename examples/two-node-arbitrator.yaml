@@ -21,6 +21,7 @@ nodes:
 
 layers:
   host: {}
+  firewall: false               # lab
   membership:
     fencing: lab                 # on real hosts, list the BMCs: docs/layers/membership.md
     # arbitrator: 192.0.2.10     # instead of a node: an existing corosync-qnetd

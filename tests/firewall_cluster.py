@@ -7,5 +7,5 @@ import re
 
 def with_firewall(text: str, settings: str | None = "{}") -> str:
     """``settings`` is the layer's value, or None for no layer."""
-    layer = "" if settings is None else f"\n  firewall: {settings}"
+    layer = f"\n  firewall: {settings or 'false'}"
     return re.sub(r"(?m)^  firewall:.*\n", "", text).replace("\nlayers:", f"\nlayers:{layer}")

@@ -17,14 +17,14 @@ Issued = tuple[ec.EllipticCurvePrivateKey, x509.Certificate]
 
 def plain_text(text: str) -> str:
     """An example without TLS and the firewall."""
-    return re.sub(r"(?m)^(tls|  firewall):.*\n", "", text)
+    return re.sub(r"(?m)^(tls|  firewall):.*\n", r"\1: false\n", text)
 
 
 def cluster_file(folder: Path, tls: str | None, example: str = "cloud") -> Path:
-    """A copy of an example. ``tls`` is the section's value, or None for no section."""
+    """A copy of an example. ``tls`` is the section's value, or None for no TLS."""
     text = re.sub(r"^tls:.*\n", "", (EXAMPLES / f"{example}.yaml").read_text(), flags=re.MULTILINE)
     file = folder / "cluster.yaml"
-    file.write_text(text if tls is None else f"{text}tls: {tls}\n")
+    file.write_text(f"{text}tls: {tls or 'false'}\n")
     return file
 
 

@@ -38,7 +38,7 @@ def main() -> int:
     with tempfile.TemporaryDirectory() as folder:
         file = Path(folder) / "cluster.yaml"
         try:
-            file.write_text(re.sub(r"(?m)^tls:.*\n", "", text))
+            file.write_text(re.sub(r"(?m)^tls:.*\n", "tls: false\n", text))
             subprocess.run([FOURNINES, "lab", "up", file], check=True)
             plain = _measure(file, drills)
             file.write_text(text)

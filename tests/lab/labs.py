@@ -111,6 +111,7 @@ VIRTUAL_COMPUTE = {
     "172.24.6.0/24": "172.24.6.0/24, gateway: 172.24.6.1",
     "\nlayers:\n": """
 vips: {internal: 192.168.62.101}
+tls: false
 layers:
   database: {}
   messaging: {}
@@ -120,6 +121,8 @@ layers:
   api:
     services: [keystone, glance, placement, nova, neutron]
     workers: 1
+    quotas: false
+    scratch: false
     flavors:
       pinned: {vcpus: 1, ram_mib: 128, disk_gib: 1,
                properties: {"hw:cpu_policy": dedicated, "hw:mem_page_size": large}}

@@ -13,16 +13,18 @@ networks:
   management: {cidr: 192.168.42.0/24}
 vips:
   internal: 192.168.42.101
+tls: false
 nodes:
   - {name: ctl1, management: 192.168.42.11}
   - {name: ctl2, management: 192.168.42.12}
   - {name: ctl3, management: 192.168.42.13}
 layers:
   host: {}
+  firewall: false
   database: {}
   cache: {}
   loadbalancer: {}
-  api: {services: [keystone], workers: 1}
+  api: {services: [keystone], workers: 1, quotas: false}
 """
 PACKAGES = {"haproxy", "keepalived", "keystone", "mariadb-server", "memcached"}
 

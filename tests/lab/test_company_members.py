@@ -22,9 +22,10 @@ TOKEN_S, LOCKOUT = 180, 3
 CHANGES = {
     "cluster: demo": "cluster: membertest", "recover_within: 5s": "recover_within: 30s",
     "  images: ": "  # images: ",
-    "{services: [keystone, glance]}": f"""
+    "{services: [keystone, glance], quotas: false, scratch: false}": f"""
     services: [keystone, barbican, heat]
     workers: 1
+    quotas: false
     ldap_domains:
       corp:
         urls: ["ldaps://{ADDRESS}"]

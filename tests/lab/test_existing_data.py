@@ -20,6 +20,7 @@ nodes:
   - {{name: node2, management: 192.168.42.82}}
 layers:
   host: {{}}
+  firewall: false
   membership: {{fencing: lab}}
 """
 DRBD = """\

@@ -20,6 +20,7 @@ HOST_LINE = f"  - {{name: {HOST}, roles: [compute], rack: r2, management: {ADDRE
 CHANGES = {
     "cluster: cloud": "cluster: extceph",
     "storage, ": "",
+    "\nnodes:": "\naccept_risks: [shared-backup-key]\nnodes:",
     "file_size: 10GiB": "external: {config: ceph/ceph.conf, keyrings: ceph, "
                         "users: {glance: os-image, cinder: os-block, nova: os-block}, "
                         "pools: {images: os-images, volumes: os-volumes, vms: os-disks}}",

@@ -33,7 +33,7 @@ layers:
   cache: {}
   loadbalancer: {}
   swift: {plain_directory: true, part_power: 6, min_part_hours: 0, weights: {sto1: 0}}
-  api: {services: [keystone, swift], workers: 1}
+  api: {services: [keystone, swift], workers: 1, quotas: false}
 """
 NODES = ("ctl1", "ctl2", "ctl3", "sto1")
 

@@ -17,6 +17,7 @@ from lab.controlplane import ControlPlane, removed_afterwards
 from lab.slow_upload import api_client, api_request, new_image
 from lab.stalls import NODES, VIP, sql
 from lab.test_backup import populate, state, succeed
+from opt_outs import keep_as_it_is
 
 ROOT = Path(__file__).resolve().parents[2]
 MESSAGE = """
@@ -57,7 +58,9 @@ def released_lab(folder, commit):
     plane.file.write_text(example.replace("cluster: demo", "cluster: takeover"))
     with removed_afterwards(plane):
         released(folder, "lab", "up", plane.file)
-        assert plane.run("plan").code == 2, "not the release's code"
+        refused = plane.run("apply", plane.file, "--yes")
+        assert refused.code == 1
+        assert "older than the default of quotas" in refused.err
         yield plane
 
 
@@ -83,6 +86,7 @@ def assert_apply_keeps_the_data(plane):
         connection.commit()
     use_queue(plane, "ctl1", "from before")
 
+    keep_as_it_is(plane.file)
     applied = plane.run("apply", plane.file)
 
     assert applied.code == 0, applied.out + applied.err
@@ -112,8 +116,10 @@ def assert_it_is_operated_taken_over_and_restored(plane):
     assert checked.code == 0, checked.out + checked.err
     assert [each["holds"] for each in json.loads(checked.out)
             if "its own account" in each["invariant"]] == [has_own_account]
-    for command in ("status", "backup --output new.tar.age", "node drain ctl3", "node resume ctl3", "apply"):
+    for command in ("status", "backup --output new.tar.age", "node drain ctl3", "node resume ctl3"):
         succeed(plane, *command.split(), plane.file)
+    keep_as_it_is(plane.file)
+    succeed(plane, "apply", plane.file)
 
     plane.assert_no_plan()
     assert (data(), "fournines" in users(plane)) == (before, True)

@@ -65,7 +65,7 @@ def apply(plane):
 def test_tls_is_turned_on_and_renewed_in_a_running_cluster(can_host, tmp_path, tmp_path_factory) -> None:
     plain = cluster_file(tmp_path_factory.mktemp("example"), None, EXAMPLE.stem)
     with up_and_applied(tmp_path, plain, {"cluster: demo": "cluster: secure"}) as plane:
-        plane.file.write_text(plane.file.read_text() + "tls: {plain_text: accept}\n")
+        plane.change("tls: false", "tls: {plain_text: accept}")
         apply(plane)
         secrets = plane.secrets()
         context = ssl.create_default_context(cadata=tls.authority(secrets))
@@ -82,7 +82,7 @@ def test_tls_is_turned_on_and_renewed_in_a_running_cluster(can_host, tmp_path, t
             with link(plane, context) as after:
                 assert before.getpeercert()["serialNumber"] != after.getpeercert()["serialNumber"]
 
-        plane.change("tls: {}\n", "")
+        plane.change("tls: {}", "tls: false")
         refused = plane.run("apply", plane.file)
         assert refused.code == 1
         assert "the nodes use TLS" in refused.err

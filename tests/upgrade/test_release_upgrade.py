@@ -129,7 +129,7 @@ def cloud(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Cloud:
     monkeypatch.setenv("HOME", str(tmp_path / "home"))
     monkeypatch.delenv("FOURNINES_IDENTITY", raising=False)
     monkeypatch.chdir(tmp_path)
-    made.file.write_text(re.sub(r"(?m)^tls: .*\n", "", CLOUD).replace("cluster: cloud", "cluster: faked"))
+    made.file.write_text(CLOUD.replace("tls: {}", "tls: false").replace("cluster: cloud", "cluster: faked"))
     for daemon in daemons(api.load(made.file).cluster):
         for name in daemon.nodes:
             made.nodes[name].units[daemon.unit] = FakeUnit()

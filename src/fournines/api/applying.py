@@ -9,6 +9,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from fournines.api import signals, tls_stages
+from fournines.api.checking import refuse_unsafe
 from fournines.api.connection import Via, connected, is_cloud_lab, is_real
 from fournines.api.context import Notify, Opened, ignore
 from fournines.api.operations import roster
@@ -43,7 +44,8 @@ def apply(opened: Opened, saved: Plan | None = None, *, via: Via = Via.AUTO, ssh
 
     With ``saved``, an earlier result of ``plan``, raises ``PlanStale`` if anything that it relied on has
     changed. Raises ``Refused`` if the plan is blocked, the secret store is outdated or another run holds the
-    lock. A step that fails raises nothing: check that the result's ``outcome`` is ``done``.
+    lock, and ``ClusterFileError`` as ``plan`` does. A step that fails raises nothing: check that the result's
+    ``outcome`` is ``done``.
 
     ``on_plan`` gets the plan before it runs, and ``on_event`` each event after it is in the journal.
     ``preflight`` is as for ``plan``, and ``on_notice`` gets its warnings and the disruptive changes. With
@@ -60,6 +62,7 @@ def apply(opened: Opened, saved: Plan | None = None, *, via: Via = Via.AUTO, ssh
                                          on_event=on_event, on_notice=on_notice, accepted=accepted,
                                          preflight=preflight and is_real(opened, via, ssh_config))
 
+    refuse_unsafe(opened)
     what = f"apply of {opened.cluster.name}"
     with only_one(opened.state, what):
         store = opened.store()

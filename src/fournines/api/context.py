@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, TypeAlias
 
 from fournines.cluster import rotation
+from fournines.cluster.defaults import EDITION
 from fournines.cluster.topology import ROLES, Cluster
 from fournines.durable import write_durably
 from fournines.errors import FourninesError
@@ -79,9 +80,8 @@ class Opened:
     def warnings(self) -> tuple[Finding, ...]:
         """Valid but risky settings: overrides that miss the recovery target, or shared failure domains."""
         from fournines.cluster.rules import advice
-        from fournines.cluster.rules.tls import tls_warnings
 
-        return (*self.timers.warnings, *advice(self.cluster), *tls_warnings(self.cluster),
+        return (*self.timers.warnings, *advice(self.cluster),
                 *(replace(each, severity=Severity.WARNING) for each in self.certificate_findings))
 
     @property
@@ -196,19 +196,32 @@ def state_of(file: Path, cluster: str) -> Path:
 
 
 def load(file: str | os.PathLike[str]) -> Opened:
-    """Read and validate a cluster file. Raises ``ClusterFileError``, which has every problem in it."""
+    """Read and validate a cluster file. Raises ``ClusterFileError``, which has every problem in it.
+
+    An unsafe file opens, because a deployed cluster may have it. ``plan`` and ``apply`` refuse it."""
     return open_cluster(Path(file))
 
 
-def open_cluster(file: Path | None) -> Opened:
-    """Like ``load``, but None selects the default cluster file."""
+def open_cluster(file: Path | None, edition: int | None = None) -> Opened:
+    """Like ``load``, but None selects the default cluster file. ``edition`` is that of the defaults, if the
+    cluster's secret store is not to tell it."""
     from fournines.cluster.file import load as load_file
     from fournines.cluster.timers import derive
     from fournines.layers import SPECS
 
     path = file or _default_file()
-    cluster = load_file(path, SPECS)
+    cluster = load_file(path, SPECS, lambda name: _edition(path, name) if edition is None else edition)
     return Opened(path, cluster, derive(cluster))
+
+
+def _edition(file: Path, cluster: str) -> int:
+    store = state_of(file, cluster) / STORE_NAME
+    if not os.path.exists(store):
+        return EDITION
+    from fournines.cluster.identity import identity_file
+    from fournines.cluster.secrets import edition_of
+
+    return edition_of(store, identity_file(os.environ, Path.home()))
 
 
 def _placeholder(need: SecretNeed) -> str:

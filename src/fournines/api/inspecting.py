@@ -9,6 +9,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from fournines.api.checking import refuse_unsafe
 from fournines.api.connection import Via, connected, is_cloud_lab, is_real
 from fournines.api.context import Notify, Opened, ignore
 
@@ -29,8 +30,10 @@ def plan(opened: Opened, *, via: Via = Via.AUTO, ssh_config: Path | None = None,
     ``disruptive`` has the changes since the last apply that users will notice.
     While TLS is being turned on in a running cluster, it is the plan of the next stage.
     With ``preflight``, real hosts are first checked for what would make the deployment fail.
-    Raises ``Refused`` if the secret store is older than the cluster's.
+    Raises ``Refused`` if the secret store is older than the cluster's, and ``ClusterFileError`` if the file
+    risks a loss or a leak that it does not accept, or does not name a default that is newer than the cluster.
     """
+    refuse_unsafe(opened)
     store = opened.store()
 
     async def run() -> Plan:

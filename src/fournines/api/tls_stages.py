@@ -43,8 +43,8 @@ async def stages(opened: Opened, store: SecretStore, nodes: Mapping[str, Node]) 
 def route(begun: Tls, desired: Tls) -> list[Tls]:
     """The settings to apply in turn, ending with ``desired``. Raises ``Refused`` if that turns TLS off."""
     if begun.apis and not desired.apis:
-        raise Refused("the nodes use TLS, and the cluster file has no tls section",
-                      hint="restore it; for clients without TLS, write tls: {plain_text: accept}")
+        raise Refused("the nodes use TLS, which cannot be turned off in a running cluster",
+                      hint="write tls: {}, or for clients without TLS tls: {plain_text: accept}")
     if begun.backends and not desired.backends:
         raise Refused("the back ends use TLS, which cannot be turned off in a running cluster",
                       hint="remove backends: false from tls")

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from fournines.api.checking import refuse_unsafe
 from fournines.api.connection import Via
 from fournines.api.context import Opened, labs_of, open_cluster
 from fournines.bounded import read_limited
@@ -104,6 +105,8 @@ def up(file: MaybeFile = None,
     from fournines.lab.lab import Lab
 
     opened = open_cluster(file)
+    if not machines_only:
+        refuse_unsafe(opened)
     state = Lab(opened.cluster, progress=_show_progress).up(opened.hardware(), own_kernel=own_kernel,
                                                             bare=bare)
     opened.note_in_lab()

@@ -8,9 +8,10 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from functools import cache
 from ipaddress import IPv4Address
 from pathlib import Path as FilePath
 from typing import Any, cast
@@ -23,6 +24,7 @@ from fournines.cluster.config.names import structure_errors
 from fournines.cluster.config.policies import read_policies
 from fournines.cluster.config.rules import config_errors
 from fournines.cluster.config.values import options_from
+from fournines.cluster.defaults import EDITION, Choices, at, completed
 from fournines.cluster.document import Data, Document, Path, Problem, read_document, setting_name
 from fournines.cluster.draft import Draft, draft_of
 from fournines.cluster.notation import Wrong, one_line, parse_override
@@ -37,6 +39,7 @@ from fournines.cluster.schema import (
     GroupSection,
     NodeSection,
     ReachSection,
+    defaults_of,
     file_model,
     is_network_address,
     layers_model,
@@ -56,15 +59,18 @@ from fournines.findings import Finding, Place, Severity, worst_first
 from fournines.limits import YAML_BYTES
 
 
-def load(path: FilePath, specs: Mapping[str, type]) -> Cluster:
+def load(path: FilePath, specs: Mapping[str, type],
+         edition_of: Callable[[str], int] = lambda name: EDITION) -> Cluster:
     """Load the cluster file. ``specs`` maps each layer name to the frozen dataclass of its settings.
+    ``edition_of`` gives the edition of the defaults for the cluster of a name.
 
     Raises ``ClusterFileError`` with every problem, in file order. Usage rules and timers are checked only if
     everything else is valid."""
     document = read_document(_content(path))
     if document.problems and document.data is None:
         raise _refusal(path, document, document.problems)
-    data = with_group_settings(_with_settings(document.data))
+    data, choices = _completed(document.data, specs,
+                               cache(lambda: edition_of(str(at(document.data, "cluster")))))
     model, wrong_values = _validated(data, specs)
     if wrong_values:   # only then, because building the schema is slow
         data = respelled(data, schema(specs))
@@ -79,7 +85,7 @@ def load(path: FilePath, specs: Mapping[str, type]) -> Cluster:
                                             *_wrong_overrides(data)])]
     if problems or model is None:
         raise _refusal(path, document, problems)
-    cluster = _cluster(model, draft)
+    cluster = _cluster(model, draft, choices)
     cluster = replace(cluster, wheels=with_files_in(path.parent, cluster.wheels),
                       layers=_with_images_in(path.parent, cluster.layers))
     if refused := [*usage_errors(cluster), *tls_errors(cluster)] or _wrong_certificates(cluster, path):
@@ -105,15 +111,15 @@ class Version:
     cluster: Cluster
 
 
-def version_of(content: bytes, specs: Mapping[str, type]) -> Version | None:
+def version_of(content: bytes, specs: Mapping[str, type], edition: int = EDITION) -> Version | None:
     """Read a file that was valid when it was applied. None if this version of Fournines cannot."""
-    data = with_group_settings(_with_settings(read_document(content).data))
+    data, choices = _completed(read_document(content).data, specs, lambda: edition)
     if (model := _validated(data, specs)[0]) is None:
         data = respelled(data, schema(specs))
         model = _validated(data, specs)[0]
     if model is None:
         return None
-    return Version(model, _cluster(model, draft_of(data, _sound_layers(data, specs, ()))))
+    return Version(model, _cluster(model, draft_of(data, _sound_layers(data, specs, ())), choices))
 
 
 def places_of(path: FilePath, findings: Sequence[Finding]) -> list[Place]:
@@ -166,6 +172,11 @@ def _content(path: FilePath) -> bytes:
         what = f"the file cannot be read ({getattr(error, 'strerror', None) or error})"
         instead = "check the path and its permissions"
     raise ClusterFileError([Finding(Severity.ERROR, what, instead, where=Place(str(path)))])
+
+
+def _completed(written: Data, specs: Mapping[str, type], edition: Callable[[], int]) -> tuple[Data, Choices]:
+    data, choices = completed(_with_settings(written), defaults_of(specs), edition)
+    return with_group_settings(data), choices
 
 
 def _with_settings(data: Data) -> Data:
@@ -240,7 +251,7 @@ def _refusal(path: FilePath, document: Document, problems: Iterable[Problem]) ->
     return ClusterFileError(worst_first(dict.fromkeys(findings)))
 
 
-def _cluster(model: ClusterFile, draft: Draft) -> Cluster:
+def _cluster(model: ClusterFile, draft: Draft, choices: Choices) -> Cluster:
     networks = {name: Network(name, section.cidr, section.switch or "", section.gateway,
                               section.interface or "", section.routed)
                 for name, section in model.networks.items()}
@@ -259,7 +270,8 @@ def _cluster(model: ClusterFile, draft: Draft) -> Cluster:
         drills=model.drills.rules() if model.drills is not None else DrillRules(),
         accepted=model.audit.accept if model.audit is not None else {},
         wheels=model.wheels.settings() if model.wheels is not None else Wheels(), groups=tuple(model.groups),
-        aggregates=tuple(name for name, group in model.groups.items() if group.aggregate))
+        aggregates=tuple(name for name, group in model.groups.items() if group.aggregate),
+        accepted_risks=model.accept_risks, choices=choices)
 
 
 def _tls(model: ClusterFile) -> Tls:

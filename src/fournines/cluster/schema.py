@@ -28,8 +28,11 @@ from fournines.cluster import notation, platforms
 from fournines.cluster.changes import keys
 from fournines.cluster.changes.impact import HARMLESS, Harmless
 from fournines.cluster.config.values import Config
+from fournines.cluster.defaults import Default, OrFalse
 from fournines.cluster.json_schema.generator import json_schema
+from fournines.cluster.risks import Risk
 from fournines.cluster.specs.compute_hardware import ComputeHardware
+from fournines.cluster.tls.default import TLS
 from fournines.cluster.topology import Bmcs, DrillRules
 from fournines.cluster.wheels import WheelsSection
 from fournines.distros import DISTROS, PLATFORMS
@@ -289,7 +292,8 @@ CertificateEntry = Annotated[CertificateSection | None, BeforeValidator(
 
 
 class TlsSection(Section):
-    """Encrypt the cluster's traffic. {} uses a generated CA. Storage and tunnels stay unencrypted."""
+    """Encrypt the cluster's traffic, by default with a generated CA. false turns it off. Storage and tunnels
+    stay unencrypted."""
 
     public: Annotated[CertificateEntry, keys.CERTIFICATE] = Field(
         default=None, examples=[{"certificate": "certs/cloud.pem", "key": "certs/cloud.key"}],
@@ -342,7 +346,8 @@ class AvailabilitySection(Section):
 
 
 class Layers(Section):
-    """The layers to deploy. A layer that is not listed is not deployed, and {} selects its defaults."""
+    """The layers to deploy, besides host, firewall and those that the services need. {} selects a layer's
+    defaults, and false turns off one that need not be listed."""
 
     model_config = ConfigDict(json_schema_extra={"minProperties": 1})
 
@@ -381,7 +386,7 @@ class ClusterFile(Section):
         default={}, description="Groups of nodes by name. A node joins them with its own setting groups.",
         examples=[{"gpu": {"roles": ["compute"], "interfaces": {"management": "eno1"}}}])
     layers: Harmless[Layers]
-    tls: Annotated[TlsSection | None, keys.TLS] = None
+    tls: Annotated[OrFalse[TlsSection], keys.TLS] = None
     overrides: Harmless[dict[str, Override] | None] = Field(
         default=None, description="Your own values for timers, by name. fournines render --explain lists "
                                   "them.",
@@ -396,8 +401,17 @@ class ClusterFile(Section):
         description="An oslo.policy file for each service, relative to the cluster file.")
     wheels: Harmless[WheelsSection | None] = None
     drills: Harmless[DrillsSection | None] = None
+    accept_risks: Harmless[tuple[Risk, ...]] = Field(
+        default=(), examples=[["plain-ldap"]],
+        description="Risks of a loss or a leak for which check, plan and apply would refuse the file. Their "
+                    "error names the entry.")
     audit: Harmless[AuditSection | None] = None
     availability: Harmless[AvailabilitySection | None] = None
+
+
+def defaults_of(specs: Mapping[str, type]) -> tuple[Default, ...]:
+    """The defaults, in the order in which they are decided."""
+    return (*(default for spec in specs.values() for default in getattr(spec, "DEFAULTS", ())), TLS)
 
 
 def layers_model(specs: Mapping[str, type]) -> type[Layers]:
@@ -412,8 +426,10 @@ def file_model(specs: Mapping[str, type]) -> type[ClusterFile]:
 
 @cache   # building a model takes far longer than validating a file
 def _models(specs: tuple[tuple[str, type], ...]) -> tuple[type[Layers], type[ClusterFile]]:
+    implied = {default.keys for default in defaults_of(dict(specs))}
     settings: dict[str, Any] = {
-        name: (Annotated[spec | None, getattr(spec, "CHANGES", ())],
+        name: (Annotated[OrFalse[spec] if ("layers", name) in implied else spec | None,  # type: ignore[valid-type]
+                         getattr(spec, "CHANGES", ())],
                Field(default=None, description=_summary(spec))) for name, spec in specs}
     layers = create_model("Layers", __base__=Layers, __doc__=Layers.__doc__, **settings)
     named: Any = (Annotated[layers, HARMLESS],

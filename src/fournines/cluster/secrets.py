@@ -18,12 +18,13 @@ import struct
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import TypeAlias
 
 from fournines.bounded import read_limited, read_text
 from fournines.cluster import certificates
+from fournines.cluster.defaults import EDITION
 from fournines.cluster.fernet import LEAST_ACTIVE_KEYS, FernetKeys
 from fournines.cluster.identity import (
     VARIABLE,
@@ -56,6 +57,8 @@ class Contents:
     held: Held = field(repr=False)
     history: tuple[str, ...] = ()
     """A digest of each earlier version, oldest first."""
+    edition: int = EDITION
+    """That of the cluster file's defaults when the store was created."""
 
     @property
     def versions(self) -> tuple[str, ...]:
@@ -74,8 +77,9 @@ class Contents:
 
     def changed_to(self, held: Held) -> Contents:
         """The next version, if these secrets make one."""
-        after = Contents(held, self.history)
-        return Contents(held, self.versions) if self.held and after.versions != self.versions else after
+        after = replace(self, held=held)
+        is_new = self.held and after.versions != self.versions
+        return replace(after, history=self.versions) if is_new else after
 
 
 def _password() -> str:
@@ -150,11 +154,12 @@ class SecretStore:
     """The secrets of one cluster by name. ``notes`` tell the operator what was created when it was opened."""
 
     def __init__(self, path: Path, identity: Identity, held: Held, notes: tuple[str, ...] = (),
-                 history: tuple[str, ...] = ()) -> None:
+                 history: tuple[str, ...] = (), edition: int = EDITION) -> None:
         self._path = path
         self._identity = identity
         self._held = held
         self._history = history
+        self._edition = edition
         self._mask = _mask_of(held)
         self.notes = notes
 
@@ -169,7 +174,7 @@ class SecretStore:
     @property
     def contents(self) -> Contents:
         """The secrets and their history, as last read or written."""
-        return Contents(self._held, self._history)
+        return Contents(self._held, self._history, self._edition)
 
     def ensure(self, needs: Iterable[SecretNeed], given: Mapping[str, str] | None = None,
                ) -> Mapping[str, str]:
@@ -241,15 +246,15 @@ class SecretStore:
         return _read(self._path, self._identity) if self._path.exists() else self.contents
 
     def _store(self, held: Held) -> None:
-        history = self._on_disk().changed_to(held).history
-        plain = json.dumps({"version": _VERSION, "history": history, "secrets": {
+        now = self._on_disk().changed_to(held)
+        plain = json.dumps({"version": _VERSION, "history": now.history, "defaults": now.edition, "secrets": {
             name: {"kind": kind.value, "value": value} for name, (kind, value) in sorted(held.items())}})
         try:
             write_durably(self._path, self._identity.encrypt(plain.encode()))
         except OSError as error:
             raise SecretsError(f"the secrets {self._path} cannot be written: {error.strerror}",
                                hint="free disk space or make it writable; the file is unchanged") from error
-        self._held, self._history = held, history
+        self._held, self._history, self._edition = held, now.history, now.edition
         self._mask = _mask_of(held)
 
 
@@ -304,7 +309,18 @@ def open_store(path: Path, identity: IdentityFile) -> SecretStore:
                          "clusters cannot be read.",)
     key = read_identity(identity.path)
     stored = _read(path, key) if _is_there(path) else Contents({})
-    return SecretStore(path, key, stored.held, notes, stored.history)
+    return SecretStore(path, key, stored.held, notes, stored.history, stored.edition)
+
+
+def edition_of(path: Path, identity: IdentityFile) -> int:
+    """The edition of the defaults in the store at ``path``. Creates nothing.
+
+    Without a store the cluster is new. One that cannot be read counts as none, because every command that
+    reaches the nodes opens it, and fails there."""
+    try:
+        return _read(path, read_identity(identity.path)).edition
+    except SecretsError:
+        return EDITION
 
 
 def _is_there(path: Path) -> bool:
@@ -335,7 +351,8 @@ def decrypt_contents(sealed: bytes, identity: Identity, path: Path) -> Contents:
         if content["version"] != _VERSION:
             raise SecretsError(f"{path} is of another version of Fournines", hint="use that version")
         return Contents({name: (SecretKind(entry["kind"]), str(entry["value"]))
-                         for name, entry in content["secrets"].items()}, tuple(content.get("history", ())))
+                         for name, entry in content["secrets"].items()}, tuple(content.get("history", ())),
+                        int(content.get("defaults", 0)))
     except WrongIdentity:
         raise SecretsError(f"{path} was encrypted for another identity",
                            hint=f"name the one it was made with in ${VARIABLE}") from None

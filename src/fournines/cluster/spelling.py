@@ -9,7 +9,7 @@ from fournines.cluster.document import Data, Path, Problem
 from fournines.cluster.wording import Described, at_path, choices_of, thing
 
 _BOOLEANS = {"yes": True, "on": True, "no": False, "off": False}
-_FENCING = ("layers", "membership", "fencing")   # the CIB can hold any text, so rules/hardware.py only warns
+_FENCING = ("layers", "membership", "fencing")   # the CIB can hold any text, so such a file opens
 # Released files for Zed may have these, and stay valid. The file writers still refuse what they cannot write.
 _ZED_ANY_TEXT = (("database", "volume"), ("messaging", "volume"), ("storage", "resources"),
                  ("san", "volumes"))

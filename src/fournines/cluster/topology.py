@@ -8,6 +8,7 @@ from functools import cached_property
 from ipaddress import IPv4Address, IPv4Network
 from typing import Any, TypeVar
 
+from fournines.cluster.defaults import Choices
 from fournines.cluster.specs import Specs
 from fournines.cluster.tls.settings import Stage as Stage  # re-exported for the layers
 from fournines.cluster.tls.settings import Tls
@@ -205,6 +206,9 @@ class Cluster:
     """The names of the groups of nodes."""
     aggregates: tuple[str, ...] = ()
     """Those that are host aggregates."""
+    accepted_risks: tuple[str, ...] = ()
+    choices: Choices = field(default=Choices(), compare=False)
+    """What the file turns off, and what it leaves to the defaults."""
 
     @cached_property
     def platform(self) -> Platform:

@@ -31,6 +31,7 @@ _DESIRED = {
 }
 _DESIRED_LIST = {"list_type", "tuple_type", "set_type", "frozen_set_type"}
 _DESIRED_SETTINGS = {"dict_type", "model_type", "model_attributes_type", "dataclass_type", "mapping_type"}
+_SWITCHES = {"true", "yes", "on", "no", "off"}
 _UNKNOWN_SETTING = {"extra_forbidden", "unexpected_keyword_argument"}
 _MISSING_SETTING = {"missing", "missing_argument", "missing_keyword_only_argument"}
 _LIMITS = {
@@ -117,6 +118,8 @@ def _wrong(error: ErrorDetails, described: Described) -> Wrong:
         return Wrong(what, proposal(value if isinstance(value, str) else "", choices))
     if kind == "string_type" and isinstance(value, int | float) and not isinstance(value, bool):
         return Wrong(f"is the number {value}", f'write it in quotes: "{value}"')
+    if kind in _DESIRED_SETTINGS and str(value).lower() in _SWITCHES and _may_be_false(described):
+        return Wrong(what, "write {} for its defaults, or false to turn it off")
     if kind in _DESIRED_SETTINGS:
         known = settings_of(described)
         return Wrong(what, f"write settings under it: {', '.join(known)}" if known else
@@ -130,6 +133,11 @@ def _wrong(error: ErrorDetails, described: Described) -> Wrong:
                      instead.format(error.get("ctx", {}).get(limit, "")))
     fallback = described.get("description")
     return Wrong(what, _DESIRED.get(kind) or f"write a valid value. {fallback or ''}".strip())
+
+
+def _may_be_false(described: Described) -> bool:
+    alternatives = described.get("anyOf")
+    return isinstance(alternatives, list) and {"const": False} in alternatives
 
 
 def thing(path: Path, data: Data) -> str:
@@ -233,7 +241,7 @@ def _written(path: Path, schema: Described) -> str:
     examples = described.get("examples")
     choices = choices_of(described)
     if isinstance(examples, list) and examples:
-        return f"{path[-1]}: {_flow(examples[0])}"
+        return f"{path[-1]}: {flow(examples[0])}"
     if choices:
         return f"{path[-1]}: {choices[0]}"
     if described.get("type") == "array":
@@ -250,10 +258,10 @@ def _required(described: Described) -> list[object]:
     return required if isinstance(required, list) else []
 
 
-def _flow(example: object) -> str:
+def flow(example: object) -> str:
     """An example in YAML's one-line form."""
     if isinstance(example, Mapping):
-        return "{" + ", ".join(f"{name}: {_flow(value)}" for name, value in example.items()) + "}"
+        return "{" + ", ".join(f"{name}: {flow(value)}" for name, value in example.items()) + "}"
     if isinstance(example, list):
-        return "[" + ", ".join(_flow(value) for value in example) + "]"
+        return "[" + ", ".join(flow(value) for value in example) + "]"
     return example if isinstance(example, str) else json.dumps(example)

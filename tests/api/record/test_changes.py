@@ -177,7 +177,7 @@ def test_a_removed_service_stops_and_can_come_back(machines) -> None:
 
 def test_a_removed_firewall_leaves_nothing_and_goes_first(machines, capsys) -> None:
     line = next(each for each in machines.file.read_text().splitlines(True) if each.startswith("  firewall:"))
-    machines.change(line, "")
+    machines.change(line, "  firewall: false\n")
     machines.change("recover_within: ", "recover_within: 1")
     assert plan() == 2
     assert f"wave 1 firewall: stop and disable {firewall.UNIT}" in said(capsys)
@@ -186,7 +186,7 @@ def test_a_removed_firewall_leaves_nothing_and_goes_first(machines, capsys) -> N
         unit = node.units[firewall.UNIT]
         assert (unit.active, unit.enabled) == ("inactive", "disabled")
         assert not node.files.keys() & {firewall.RULESET, firewall.SCRIPT, firewall.UNIT_FILE}
-    machines.change("\nlayers:\n", f"\nlayers:\n{line}")
+    machines.change("  firewall: false\n", line)
     assert apply() == 0
     assert {node.units[firewall.UNIT].active for node in machines.nodes.values()} == {"active"}
 

@@ -61,7 +61,7 @@ def test_removed_settings_take_their_files_with_them(plane: ControlPlane) -> Non
     assert "127.0.0.1:9" in on(plane.lab, "cmp1", "cat", apt.SOURCES)
 
     plane.change(MIRROR, "  host: {}\n")
-    plane.change("\n  firewall:", "\n  # firewall:")
+    plane.change("\n  firewall:", "\n  firewall: false  #")
     apply(plane)
     assert files() == before
     for node in NODES:

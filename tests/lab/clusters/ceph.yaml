@@ -11,6 +11,7 @@ nodes:
   - {name: ctl3, roles: [controller, storage], management: 192.168.42.13, replication: 10.0.42.13, rack: r3}
 layers:
   host: {}
+  firewall: false
   ceph:
     file_size: 4GiB
     clients:

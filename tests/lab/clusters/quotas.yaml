@@ -6,12 +6,14 @@ networks:
   management: {cidr: 192.168.42.0/24}
 vips: {internal: 192.168.42.101}
 tls: {}
+accept_risks: [open-swift]
 nodes:
   - {name: ctl1, roles: [controller, storage], management: 192.168.42.11, rack: r1}
   - {name: ctl2, roles: [controller, storage], management: 192.168.42.12, rack: r2}
   - {name: ctl3, roles: [controller, storage], management: 192.168.42.13, rack: r3}
 layers:
   host: {}
+  firewall: false
   database: {}
   messaging: {}
   cache: {}

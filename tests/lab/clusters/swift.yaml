@@ -20,4 +20,4 @@ layers:
   cache: {}
   loadbalancer: {}
   swift: {plain_directory: true, part_power: 6}
-  api: {services: [keystone, swift], s3: true, workers: 1}
+  api: {services: [keystone, swift], s3: true, workers: 1, quotas: false}

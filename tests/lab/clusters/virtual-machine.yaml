@@ -19,6 +19,7 @@ nodes:
      tunnel: 10.0.64.21, external: 172.24.6.21, interfaces: {management: bond0.10, replication: bond0.20}}
 layers:
   host: {}
+  firewall: false
   ceph:
     file_size: 10GiB
     node_devices: {vm1: [/dev/sdb]}

@@ -17,6 +17,7 @@ from lab.cloud_work.tenant import COSTLY_PATHS
 from lab.controlplane import ControlPlane, removed_afterwards
 from lab.optional_services.client import tempest_passes
 from lab.test_takeover import released, unpack_release
+from opt_outs import keep_as_it_is
 
 COMMIT, MARK = "c6e3e032", "written-before-the-upgrade"
 
@@ -32,6 +33,7 @@ def plane(can_host: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[
     with removed_afterwards(made, keep=bool(kept)):
         if not built.exists():
             released(folder, "lab", "up", made.file, timeout_s=3600)
+            keep_as_it_is(made.file)
             built.touch()
         yield made
 

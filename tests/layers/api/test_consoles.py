@@ -51,5 +51,5 @@ def test_spice_without_the_firewall_gets_a_warning(tmp_path):
     def warns(*changes):
         return "SPICE has no authentication" in str(with_consoles(tmp_path, "spice", *changes).warnings)
 
-    assert warns(("  firewall: {backend_clients: [192.168.52.254]}", ""))
+    assert warns(("  firewall: {backend_clients: [192.168.52.254]}", "  firewall: false"))
     assert not warns()

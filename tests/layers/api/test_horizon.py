@@ -23,7 +23,7 @@ from fournines.layers.api.services import horizon, packages_of
 
 from .optional import cloud, content, listener
 
-NO_TLS = ("tls: {}", "")
+NO_TLS = ("tls: {}", "tls: false")
 
 
 @pytest.fixture(scope="module")

@@ -13,8 +13,13 @@ from fournines.findings import Finding, Severity
 
 
 def check(opened: Opened) -> list[Finding]:
-    """The warnings. Raises ``ClusterFileError`` if a layer refuses the file, or a certificate is invalid."""
+    """The warnings. Raises ``ClusterFileError`` if a layer refuses the file, if it is unsafe, or if a
+    certificate is invalid."""
+    from fournines.cluster.rules.refusals import refusals
+
     opened.blueprint_with_placeholders()
+    if found := refusals(opened.cluster):
+        raise ClusterFileError(found)
     if invalid := [each for each in opened.certificate_findings if each.severity is Severity.ERROR]:
         raise ClusterFileError(invalid)
     warnings = opened.warnings
@@ -22,6 +27,14 @@ def check(opened: Opened) -> list[Finding]:
     return [*warnings, *(each for each in (*_replaced_options(opened), *_shared_ports(opened),
                                            *_lost_wheels(opened), *_lost_images(opened))
                          if each.where not in warned)]
+
+
+def refuse_unsafe(opened: Opened) -> None:
+    """For ``plan`` and ``apply``. Raises ``ClusterFileError`` with the errors that other commands ignore."""
+    from fournines.cluster.rules.refusals import refusals
+
+    if found := refusals(opened.cluster):
+        raise ClusterFileError(with_lines(opened.file, found))
 
 
 def open_advisories(opened: Opened) -> str:

@@ -127,11 +127,12 @@ async def pending(opened: Opened, store: SecretStore, nodes: Mapping[str, Node])
         return Changes(release)
     content = opened.file.read_bytes()
     others = [each for each in (record.completed, *record.begun) if each != content]
-    now = version_of(content, layers.SPECS) if others else None
+    edition = store.contents.edition
+    now = version_of(content, layers.SPECS, edition) if others else None
     found: dict[tuple[str, object], Change] = {}
     former = []
     for each in others:
-        if now and (was := version_of(each, layers.SPECS)):
+        if now and (was := version_of(each, layers.SPECS, edition)):
             former.append(was.cluster)
             for change in compare(was, now):
                 if each is record.completed or not change.is_refused:

@@ -9,8 +9,9 @@ from typing import get_args, get_type_hints
 
 from pydantic import BaseModel
 
-from fournines.cluster.changes.impact import Edit, Impact, Kind
+from fournines.cluster.changes.impact import Edit, Impact, Kind, impossible
 from fournines.cluster.file import Version
+from fournines.cluster.rules.refusals import how_to_decide
 from fournines.cluster.schema import NodeSection
 from fournines.findings import Finding, Severity
 
@@ -97,7 +98,21 @@ def compare(old: Version, new: Version) -> tuple[Change, ...]:
                 if first != second and type(first) is type(second):
                     yield from within(first, second, f"{prefix}{name}{key}.")
 
-    return tuple(within(old.settings, new.settings, ""))
+    unnamed = {change.key: change for change in _without_consent(old, new)}
+    return (*unnamed.values(),
+            *(change for change in within(old.settings, new.settings, "") if change.key not in unnamed))
+
+
+def _without_consent(old: Version, new: Version) -> Iterator[Change]:
+    """A cluster that lacks a setting gets it only by name, never as a default."""
+    for each in new.cluster.choices.implied:
+        *around, name = each.keys
+        section: object = old.settings
+        for key in around:
+            section = getattr(section, key, None)
+        if section is not None and getattr(section, name) is None:
+            yield Change(".".join(each.keys), "is not named, and this cluster runs without it",
+                         impossible(f"by default {each.effect}", how_to_decide(each)), is_edit=False)
 
 
 def _keyed(value: object) -> object:

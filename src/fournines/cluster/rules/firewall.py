@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from ipaddress import IPv4Network
 
 from fournines.cluster.document import Problem
+from fournines.cluster.risks import unless_accepted
 from fournines.cluster.topology import Cluster
 
 _BACKENDS = {"database": "SQL", "messaging": "AMQP", "cache": "memcached", "etcd": "etcd"}
@@ -35,18 +36,22 @@ def _client_lists(cluster: Cluster) -> dict[str, tuple[str, ...]]:
             "metrics_clients": firewall.metrics_clients}
 
 
-def firewall_warnings(cluster: Cluster) -> Iterator[Problem]:
-    """Back ends that share an address with the APIs, or a network with their users, and are not filtered."""
+def firewall_refusals(cluster: Cluster) -> Iterator[Problem]:
+    """Ports that are open to too many, and servers whose only protection is the firewall."""
     exposed = [name for layer, name in _BACKENDS.items() if layer in cluster.layers]
-    yield from _wide_client_lists(cluster, [*exposed, *(["Ceph"] if "ceph" in cluster.layers else [])])
-    if exposed and "api" in cluster.layers and "firewall" not in cluster.layers:
-        cache = "; a client of memcached can take over Keystone" if "cache" in cluster.layers else ""
-        yield Problem(("layers",), f"any host that reaches the internal APIs can also connect to "
-                      f"{', '.join(exposed)}{cache}", "add firewall: {} under layers")
-    if "swift" in cluster.layers and "firewall" not in cluster.layers:
-        yield Problem(("layers", "swift"), "any host that reaches the management network can read and change "
-                      "every object, because Swift's storage servers have no authentication",
-                      "add firewall: {} under layers")
+    accepted = cluster.accepted_risks
+    for problem in _wide_client_lists(cluster, [*exposed, *(["Ceph"] if "ceph" in cluster.layers else [])]):
+        yield from unless_accepted("wide-clients", accepted, problem)
+    if ("layers", "firewall") not in cluster.choices.off:
+        return
+    if "swift" in cluster.layers:
+        yield from unless_accepted("open-swift", accepted, Problem(
+            ("layers", "swift"), "any host that reaches the management network can read and change every "
+            "object, because Swift's storage servers have no authentication", "write firewall: {}"))
+    if "spice" in cluster.specs.compute.consoles:
+        yield from unless_accepted("open-spice", accepted, Problem(
+            ("layers", "compute", "consoles"), "SPICE has no authentication on the computes, so any host in "
+            "the management network can open an instance's console", "write firewall: {}"))
 
 
 def _wide_client_lists(cluster: Cluster, backends: list[str]) -> Iterator[Problem]:

@@ -1,4 +1,4 @@
-"""Warnings about fencing devices and disks that work in a lab, but are risky on real hardware."""
+"""Rules about fencing devices and disks that work in a lab, but are risky on real hardware."""
 
 from __future__ import annotations
 
@@ -11,6 +11,8 @@ from typing import Any
 from fournines.cluster.document import Path, Problem
 from fournines.cluster.fencing_speed import WATCHDOG
 from fournines.cluster.notation import one_line
+from fournines.cluster.risks import unless_accepted
+from fournines.cluster.specs import FenceDevice
 from fournines.cluster.topology import STORAGE, Cluster
 
 # Named in the order of discovery, by the kernel or by multipath's user_friendly_names.
@@ -19,16 +21,26 @@ _UNSTABLE_DISK = re.compile(r"/dev/((sd|vd|xvd|hd)[a-z]+\d*|nvme\d+n\d+(p\d+)?|d
 
 
 def hardware_risks(cluster: Cluster) -> Iterator[Problem]:
-    """The problems of all fencing devices and volumes."""
+    """The warnings."""
+    for path, device in _fencing_devices(cluster):
+        yield from _unknown_agent(cluster, device.agent, path)
+    yield from _partitions_of_listed_disks(cluster)
+
+
+def hardware_refusals(cluster: Cluster) -> Iterator[Problem]:
+    """Fencing that fails or leaks its key, and volumes that may be written to another disk."""
+    for path, device in _fencing_devices(cluster):
+        for group in (device.parameters, *device.nodes.values()):
+            for name, value in group.items():
+                yield from _parameter(cluster, device.agent, name, str(value), path)
+    for problem in _unstable_disks(cluster):
+        yield from unless_accepted("unstable-disk-name", cluster.accepted_risks, problem)
+
+
+def _fencing_devices(cluster: Cluster) -> Iterator[tuple[Path, FenceDevice]]:
     devices = cluster.specs.membership.fencing
     for index, device in enumerate(() if isinstance(devices, str) else devices):
-        path = ("layers", "membership", "fencing", index)
-        yield from _unknown_agent(cluster, device.agent, path)
-        yield from dict.fromkeys(problem for group in (device.parameters, *device.nodes.values())
-                                 for name, value in group.items()
-                                 for problem in _parameter(device.agent, name, str(value), path))
-    yield from _unstable_disks(cluster)
-    yield from _partitions_of_listed_disks(cluster)
+        yield ("layers", "membership", "fencing", index), device
 
 
 def _unknown_agent(cluster: Cluster, agent: str, path: Path) -> Iterator[Problem]:
@@ -42,14 +54,16 @@ def _unknown_agent(cluster: Cluster, agent: str, path: Path) -> Iterator[Problem
                   f"did you mean fence_{close[0]}?" if close else "install it on every member before apply")
 
 
-def _parameter(agent: str, written: str, value: str, path: Path) -> Iterator[Problem]:
+def _parameter(cluster: Cluster, agent: str, written: str, value: str, path: Path) -> Iterator[Problem]:
     name = written.replace("-", "_")   # agents accept both
     if name == "hexadecimal_kg":
-        yield Problem(path, f"{written} of {agent} is a secret, and would be stored in the CIB in clear text",
-                      "move it to the secret store: write hexadecimal_kg: bmc-key under secrets")
+        yield from unless_accepted("fencing-key-in-cib", cluster.accepted_risks, Problem(
+            path, f"{written} of {agent} is a secret, and would be stored in the CIB in clear text",
+            "move it to the secret store: write hexadecimal_kg: bmc-key under secrets"))
     if name == "method" and value.lower() == "cycle":
-        yield Problem(path, f"with method cycle, {agent} reports success before the node is off, so two "
-                      "nodes may write at once", "write method: onoff")
+        yield from unless_accepted("fencing-by-cycle", cluster.accepted_risks, Problem(
+            path, f"with method cycle, {agent} reports success before the node is off, so two nodes may "
+            "write at once", "write method: onoff"))
     if "\n" in value.rstrip():
         yield Problem(path, f"{one_line(written)} of {agent} contains a line break, where the agent stops "
                       "reading it", "write it on one line")

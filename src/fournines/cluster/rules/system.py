@@ -1,4 +1,4 @@
-"""Warnings about settings that take a directory, a port or a name from the nodes' operating system."""
+"""Rules about settings that take a directory, a port or a name from the nodes' operating system."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ from ipaddress import IPv4Address
 from pathlib import PurePosixPath
 
 from fournines.cluster.document import Path, Problem
+from fournines.cluster.risks import unless_accepted
 from fournines.cluster.specs import Volume
 from fournines.cluster.topology import Cluster
 
@@ -20,10 +21,15 @@ _SSH_PORT, _FIRST_UNPRIVILEGED_PORT = 22, 1024
 
 
 def system_risks(cluster: Cluster) -> Iterator[Problem]:
-    """The problems of all mounts, DRBD ports and entries for /etc/hosts."""
-    yield from _mounts(cluster)
+    """The problems of all DRBD ports and entries for /etc/hosts."""
     yield from _drbd_ports(cluster)
     yield from _host_names(cluster)
+
+
+def hidden_mounts(cluster: Cluster) -> Iterator[Problem]:
+    """Volumes that hide the system's files, or one another."""
+    for problem in _mounts(cluster):
+        yield from unless_accepted("hidden-mount", cluster.accepted_risks, problem)
 
 
 def _mounts(cluster: Cluster) -> Iterator[Problem]:

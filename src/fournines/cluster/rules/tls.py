@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from fournines.cluster.document import Problem
+from fournines.cluster.tls.default import TLS
 from fournines.cluster.topology import PUBLIC, Cluster
 from fournines.distros import PLATFORMS
-from fournines.findings import Finding, Severity
 
 
 def tls_errors(cluster: Cluster) -> Iterator[Problem]:
@@ -20,7 +20,7 @@ def tls_errors(cluster: Cluster) -> Iterator[Problem]:
             yield Problem(("tls",), f"tls needs the layer {layer}", f"add {layer}: under layers", at_key=True)
     if cluster.pattern("api") == "active-passive":
         yield Problem(("tls",), "tls needs active-active APIs, because HAProxy terminates it",
-                      "remove tls, or remove pattern: active-passive from layer api", at_key=True)
+                      "write tls: false, or remove pattern: active-passive from layer api", at_key=True)
     if tls.backends and not cluster.platform.release.backend_tls:
         yield Problem(("tls", "backends"), f"release {cluster.release} has TLS only for the API endpoints",
                       f"remove backends, or use release {PLATFORMS[0].release.name}")
@@ -45,10 +45,11 @@ def _without_apis(cluster: Cluster) -> Iterator[Problem]:
                       "remove tls, or add api: under layers", at_key=True)
 
 
-def tls_warnings(cluster: Cluster) -> Iterator[Finding]:
-    """A cluster that could have TLS and has none."""
-    if not cluster.tls.apis and "api" in cluster.layers:
-        possible = "loadbalancer" in cluster.layers and cluster.pattern("api") != "active-passive"
-        yield Finding(Severity.WARNING, "passwords and tokens cross the network in plain text",
-                      "add tls: {}" if possible else
-                      "keep the networks private, or use active-active APIs and add tls: {}", where="tls")
+def tls_refusals(cluster: Cluster) -> Iterator[Problem]:
+    """APIs that cannot have TLS, in a file that does not say so."""
+    choices = cluster.choices
+    is_covered = TLS.keys in choices.off or any(each.keys == TLS.keys for each in choices.undecided)
+    if "api" in cluster.layers and not cluster.tls.apis and not is_covered:
+        yield Problem(TLS.keys, "passwords and tokens would cross the network in plain text, because TLS "
+                      "needs active-active APIs and the layers host and loadbalancer",
+                      "use those, or keep the networks private and write tls: false")

@@ -18,7 +18,7 @@ from fournines.cluster.config.types import value_warnings
 from fournines.cluster.document import Problem, setting_name
 from fournines.cluster.rules.capacity import capacity_risks
 from fournines.cluster.rules.failure_domains import similar_domains
-from fournines.cluster.rules.firewall import firewall_errors, firewall_warnings
+from fournines.cluster.rules.firewall import firewall_errors
 from fournines.cluster.rules.groups import empty_groups
 from fournines.cluster.rules.hardware import hardware_risks
 from fournines.cluster.rules.interfaces import bridged_logins
@@ -42,14 +42,14 @@ _REPLACED_BY = {("host", "time_pool"): "time_servers", ("messaging", "memory_sha
 
 def usage_errors(cluster: Cluster) -> list[Problem]:
     """The problems for which the file is refused."""
-    return [*_unused_fqdns(cluster), *firewall_errors(cluster), *_start_tls_on_ldaps(cluster),
-            *(_mistakes(cluster) if cluster.release != _LENIENT_RELEASE else ())]
+    mistakes = () if cluster.release == _LENIENT_RELEASE else (*unsafe_mistakes(cluster), *_mistakes(cluster))
+    return [*_unused_fqdns(cluster), *firewall_errors(cluster), *mistakes]
 
 
 def usage_warnings(cluster: Cluster) -> Iterator[Finding]:
     """The problems that are only reported."""
     problems = (*_mistakes(cluster), *_unused_networks(cluster), *incomplete_services(cluster),
-                *firewall_warnings(cluster), *similar_domains(cluster), *system_risks(cluster),
+                *similar_domains(cluster), *system_risks(cluster),
                 *hardware_risks(cluster), *config_warnings(cluster), *value_warnings(cluster),
                 *capacity_risks(cluster), *bridged_logins(cluster), *wheel_warnings(cluster),
                 *options_of_pins(cluster), *name_warnings(cluster), *missing_filters(cluster),
@@ -62,23 +62,19 @@ def as_warning(problem: Problem) -> Finding:
     return Finding(Severity.WARNING, problem.what, problem.instead, where=setting_name(problem.path))
 
 
-def _mistakes(cluster: Cluster) -> Iterator[Problem]:
+def unsafe_mistakes(cluster: Cluster) -> Iterator[Problem]:
+    """Those that lose images or expose the back ends. On zed the file opens, but cannot be applied."""
     yield from _hidden_brick(cluster)
+    if cluster.vips:
+        yield from _exposed_backends(cluster)
+
+
+def _mistakes(cluster: Cluster) -> Iterator[Problem]:
     yield from _bmcs_without_address(cluster)
     yield from _ignored_settings(cluster)
     if cluster.vips:
-        yield from _exposed_backends(cluster)
         yield from _unused_public_vip(cluster)
         yield from _ignored_vip_settings(cluster)
-
-
-def _start_tls_on_ldaps(cluster: Cluster) -> Iterator[Problem]:
-    for name, domain in cluster.specs.api.ldap_domains.items():
-        if str(domain.options.get("use_tls")).lower() in ("true", "yes", "on", "1") and any(
-                url.startswith("ldaps:") for url in domain.urls):
-            yield Problem(("layers", "api", "ldap_domains", name, "options", "use_tls"),
-                          f"domain {name} has use_tls with an ldaps:// URL, so Keystone refuses every login",
-                          "remove use_tls, or write ldap:// URLs for StartTLS")
 
 
 def _hidden_brick(cluster: Cluster) -> Iterator[Problem]:

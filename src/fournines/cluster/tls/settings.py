@@ -33,7 +33,7 @@ class CertificateFiles:
 
 @dataclass(frozen=True, slots=True)
 class Tls:
-    """The ``tls`` section. The default is a file without one."""
+    """The ``tls`` section. The default is ``tls: false``."""
 
     apis: Stage = Stage.OFF
     """The API endpoints and the console proxy, on the VIPs."""

@@ -96,7 +96,7 @@ def _logins(cluster: Cluster) -> Iterator[tuple[str, str]]:
     if settings.is_active_passive(cluster) or not cluster.platform.release.company_logins:
         yield "ldap_domains and openid_connect need active-active APIs of release 2026.1", "remove them"
     if spec.openid_connect and not cluster.tls.apis:
-        yield "openid_connect needs TLS, which protects the provider's tokens", "add tls: {} to the file"
+        yield "openid_connect needs TLS, which protects the provider's tokens", "write tls: {}"
     yield from ((f"Keystone has another domain named {name}", "choose another name")
                 for name in dict.fromkeys(names) if name in ("default", "heat") or names.count(name) > 1)
     if len({bool(each.ca) for each in spec.ldap_domains.values() if each.is_encrypted}) > 1:

@@ -11,6 +11,7 @@ from urllib.parse import urlencode
 
 from fournines.blueprint.contribution import BrokerAccount, SecretKind, SecretNeed, SqlAccount
 from fournines.cluster.changes.impact import REBUILD, REMOVED, SHRINKS, Case, Harmless, disruptive, impossible
+from fournines.cluster.defaults import OrFalse
 from fournines.cluster.topology import Cluster, Node, Stage, Vip
 from fournines.layers import backends, oslo, tls
 from fournines.layers.api.specs.limits import MOVES_STAGING, Quotas, Scratch
@@ -70,8 +71,8 @@ class ApiSettings:
     standard_flavors: Harmless[bool] = False
     flavors: Harmless[Mapping[str, Flavor]] = field(default_factory=dict)
     images: Harmless[Mapping[str, Image]] = field(default_factory=dict)
-    quotas: Harmless[Quotas | None] = None
-    scratch: Annotated[Scratch | None, MOVES_STAGING] = None
+    quotas: Harmless[OrFalse[Quotas]] = None
+    scratch: Annotated[OrFalse[Scratch], MOVES_STAGING] = None
     keep_deleted_days: Annotated[int, _PURGED] = 0
 
 
@@ -81,7 +82,7 @@ def spec_of(cluster: Cluster) -> ApiSettings:
 
 
 def quotas(cluster: Cluster) -> Quotas:
-    """Without the setting, nothing is limited."""
+    """With ``quotas: false``, nothing is limited."""
     return spec_of(cluster).quotas or Quotas(image_gib=0, object_gib=0, records=0)
 
 

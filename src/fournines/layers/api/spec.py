@@ -11,6 +11,7 @@ from fournines.cluster.changes.impact import NEEDED, SHRINKS, disruptive
 from fournines.cluster.document import Problem
 from fournines.cluster.notation import FQDN_PATTERN, LABEL_PATTERN, Wrong, shown
 from fournines.distros import PLATFORMS, Distro
+from fournines.layers.api import defaults
 from fournines.layers.api.services import SERVICES, descriptions
 from fournines.layers.api.settings import DEFAULT_SERVICES, MOST_IMAGE_GIB, UPLOAD_MIB, ApiSettings
 from fournines.layers.api.specs.limits import Quotas
@@ -56,11 +57,13 @@ class ApiSpec(ApiSettings):
     standard_flavors: create the standard flavors of the Sovereign Cloud Stack. flavors: further flavors, by
     name. images: public images, by name. apply creates those that are missing, and deletes none.
     quotas: default quotas for the services that have none. scratch: bound the space that imports and
-    conversions of images take on a controller. keep_deleted_days: the days after which the rows of deleted
-    resources are purged. Usage reports need them. 0 keeps them forever.
+    conversions of images take on a controller. Both are on unless they are false.
+    keep_deleted_days: the days after which the rows of deleted resources are purged.
+    Usage reports need them. 0 keeps them forever.
     """
 
     CHANGES = NEEDED
+    DEFAULTS = defaults.DEFAULTS
 
     services: Annotated[tuple[ServiceName, ...], _RETIRED] = DEFAULT_SERVICES
 

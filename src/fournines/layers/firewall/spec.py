@@ -7,6 +7,7 @@ from ipaddress import IPv4Network
 from typing import Annotated
 
 from fournines.cluster.changes.impact import REMOVED, SHRINKS, disruptive
+from fournines.cluster.defaults import Default
 from fournines.cluster.notation import Wrong, shown
 
 _CLOSED = disruptive("that client can open no more connections", case=SHRINKS)
@@ -24,6 +25,8 @@ class FirewallSpec:
     metrics_clients: may read the Prometheus endpoints of HAProxy and RabbitMQ."""
 
     CHANGES = _OPEN
+    DEFAULTS = (Default(("layers", "firewall"), lambda data: {},
+                        "hosts that are not listed as clients can no longer connect to the back ends"),)
 
     backend_clients: Annotated[tuple[str, ...], _CLOSED] = ()
     api_clients: Annotated[tuple[str, ...], _CLOSED] = ()

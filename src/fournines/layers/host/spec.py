@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from ipaddress import IPv4Address
 
 from fournines.cluster.changes.impact import REMOVED, Harmless, disruptive
+from fournines.cluster.defaults import Default
 from fournines.cluster.notation import HOST_PATTERN, Wrong
 
 _SERVER = r"https?://[A-Za-z0-9][A-Za-z0-9.-]*(:[0-9]{1,5})?"
@@ -29,6 +30,8 @@ class HostSpec:
     an optional port."""
 
     CHANGES = disruptive("host names, clocks and certificates are no longer kept up to date", case=REMOVED)
+    DEFAULTS = (Default(("layers", "host"), lambda data: {},
+                        "Fournines takes over the nodes' names, time servers, kernel settings and updates"),)
 
     time_servers: Harmless[tuple[str, ...]] = ()
     time_pool: Harmless[str] = "2.debian.pool.ntp.org"

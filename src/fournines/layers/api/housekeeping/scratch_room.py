@@ -51,4 +51,4 @@ def _unbounded(site: Site) -> Contribution:
         probes=(Probe(IS_APART, dict.fromkeys(site.controllers, request), _is_apart),),
         invariants=(Invariant("Cinder's conversions cannot fill the database's file system",
                               OnEvery(site.controllers, Fact(IS_APART)),
-                              f"add scratch: {{}} to layer api, or {_SEPARATE}", Severity.WARNING),))
+                              f"write scratch: {{}} in layer api, or {_SEPARATE}", Severity.WARNING),))
