@@ -12,7 +12,7 @@ from pathlib import Path
 from fournines.api.context import Notify, Opened, ignore, open_cluster
 from fournines.api.operations.backup.archive import Archive
 from fournines.api.operations.backup.operator_files import is_below
-from fournines.cluster.secrets import decrypt_store
+from fournines.cluster.secrets import decrypt_contents, decrypt_store
 from fournines.durable import make_private_directory, write_durably
 from fournines.errors import FourninesError, Refused
 from fournines.layers.api.services.keystone import CREDENTIAL_SECRET
@@ -38,7 +38,7 @@ def unpack(archive: Archive, file: Path, on_notice: Notify = ignore) -> Opened:
     """
     if not file.exists():
         _write_cluster_file(archive, file, on_notice)
-    return _with_store(archive, open_cluster(file), on_notice)
+    return _with_store(archive, _open(archive, file), on_notice)
 
 
 @contextmanager
@@ -50,13 +50,19 @@ def unpacked_for_preview(archive: Archive, file: Path, on_notice: Notify = ignor
             on_notice(f"{file} and the files that it names would be written from the archive")
             yield unpack(archive, scratch / file.name)
             return
-        opened = open_cluster(file)
+        opened = _open(archive, file)
         if opened.secrets_file.exists():
             _with_store(archive, opened, ignore)   # a refusal should name the real store
             shutil.copy(opened.secrets_file, scratch)
         else:
             on_notice(f"{opened.secrets_file} would be written from the archive")
         yield _with_store(archive, _Previewed(opened.file, opened.cluster, opened.timers, scratch), ignore)
+
+
+def _open(archive: Archive, file: Path) -> Opened:
+    """With the defaults that the archive's cluster had."""
+    member = archive.header.secret_store
+    return open_cluster(file, decrypt_contents(archive.files[member], archive.identity, Path(member)).edition)
 
 
 def _write_cluster_file(archive: Archive, file: Path, on_notice: Notify) -> None:
