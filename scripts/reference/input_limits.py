@@ -58,11 +58,13 @@ def page() -> str:
             ("the name and attributes of a member", size(limits.ARCHIVE_HEADER_BYTES)),
             ("the files of one live node", f"{size(live.most_bytes)} and {live.most_files:,} files")]),
         "## Other files",
-        "Backups, journals and the histories of drills are read piece by piece, and may have any size.",
+        "Dumps, journals and the histories of drills are read piece by piece, and may have any size.",
         table(_COLUMNS, [
             ("an identity, key, certificate, password file, `ceph.conf`, keyring or list of tests",
              size(limits.TEXT_BYTES)),
             ("a saved plan, secret store, audit baseline, or JSON file in a run folder",
              size(limits.STORED_BYTES)),
             ("a line of a journal, or of a drill's history or samples", size(limits.STORED_LINE_BYTES)),
+            ("the members of a backup",
+             f"{limits.ARCHIVE_MEMBERS:,}, and {size(limits.BACKUP_FILES_BYTES)} besides the dumps"),
             ("the header of a backup", size(limits.AGE_HEADER_BYTES))]))

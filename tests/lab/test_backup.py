@@ -1,4 +1,4 @@
-"""Back up, reinstall every controller and restore, also from a copy on another node."""
+"""Back up, reinstall every controller and restore, also from a signed copy on another node."""
 
 from __future__ import annotations
 
@@ -109,6 +109,7 @@ def test_the_identity_and_the_surviving_nodes_are_enough_for_a_restore(plane: Co
 
     fetched = plane.run("fetch-backup", "--from", "far1", "--from", "far2", "--ssh-config", ssh_config)
     assert fetched.out.strip() == newest, fetched.err
+    assert json.loads(plane.run("restore", newest, "--check", "--json").out)["signed"] is True
     succeed(plane, "restore", newest, plane.file, "--yes")
 
     assert plane.file.read_text() == text

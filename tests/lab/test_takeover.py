@@ -126,7 +126,7 @@ def assert_it_is_operated_taken_over_and_restored(plane):
     assert use_queue(plane, "ctl2") == "from before"
 
     succeed(plane, "lab", "reinstall", *NODES)
-    succeed(plane, "restore", "released.tar.age", "--yes")
+    succeed(plane, "restore", "released.tar.age", "--yes", "--allow-unsigned")
 
     plane.assert_no_plan()
     assert (data(), "fournines" in users(plane)) == (before, True)

@@ -17,6 +17,7 @@ FUNCTIONS = {
 }
 OPERATIONS = {
     "administrator": "rotate_admin_password", "backup.restoring": "restore", "backup.taking": "backup",
+    "backup.archive": "read_archive", "backup.fetching": "fetch_backup",
     "ceph": "replace_disk wipe_disk", "certificates": "replace_ca", "maintenance": "drain resume reboot",
     "members": "replace_nodes remove_nodes", "public_certificate": "install_public_certificate",
     "repair": "repair", "upgrade": "upgrade",

@@ -136,7 +136,7 @@ class Opened:
         from fournines.api.operations.backup.operator_files import collect
         from fournines.layers.backup.contents import OPERATOR_FILES
 
-        return {OPERATOR_FILES: collect(self, needs).for_nodes(store.identity.recipient)}
+        return {OPERATOR_FILES: collect(self, needs).for_nodes(store.identity, self.cluster.name)}
 
     def _given_by_lab(self, needs: Iterable[SecretNeed]) -> Mapping[str, str]:
         """The password of the lab's BMC, which only the lab knows."""

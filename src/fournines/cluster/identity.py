@@ -5,6 +5,7 @@ This is the only module that uses pyrage.
 
 from __future__ import annotations
 
+import hashlib
 import io
 import re
 from collections.abc import Mapping
@@ -81,6 +82,10 @@ class Identity:
     def recipient(self) -> str:
         """The public key, ``age1...``."""
         return str(self._pair.to_public())
+
+    def derived(self, purpose: str) -> bytes:
+        """32 secret bytes that only this identity gives for the purpose. They do not reveal it."""
+        return hashlib.sha256(f"{purpose}:{self._pair}".encode(errors="backslashreplace")).digest()
 
     def encrypt_stream(self, plain: IO[bytes], sealed: IO[bytes]) -> None:
         """Like ``encrypt``, in constant memory. Raises ``OSError``."""

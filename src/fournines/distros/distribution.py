@@ -51,7 +51,7 @@ class Packages:
     host: Names = ("chrony", "procps", "python3")
     trust_store: Names = ("ca-certificates", "openssl")
     firewall: Names = ("nftables",)
-    backup: Names = ("age",)
+    backup: Names = ("age", "openssl")
     galera: Names = ("mariadb-server", "mariadb-backup", "galera-4", "socat", "python3-pymysql")
     single_database: Names = ("mariadb-server", "python3-pymysql")
     broker: Names = ("rabbitmq-server", "erlang-base")

@@ -5,16 +5,20 @@ from __future__ import annotations
 import json
 import shutil
 from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
 
 import pytest
 
 from cli.test_apply import CLUSTER, run
 from cli.test_apply import file as file
+from fournines.api.operations.backup.archive import read_archive
 from fournines.api.operations.backup.progress import RECORD
 from fournines.blueprint.contribution import Exchange, SecretKind, SecretNeed
 from fournines.blueprint.datasets import Dataset, pipeline
 from fournines.blueprint.requests import Failed, Run
+from fournines.layers.node import archive_writer
+from fournines.layers.node.archive_writer import ArchiveWriter
 from fournines.nodes.fake import FakeFile
 from fournines.nodes.transport import CommandTransport
 from store_cluster import FRONT, FRONT_UNIT, NODES, STORE, World
@@ -146,6 +150,28 @@ def test_a_restore_needs_only_the_archive_and_the_identity(lost, capsys):
     for name in ("certs/ca", ".fournines/demo/secrets.age"):
         assert Path("new", name).read_bytes() == Path(name).read_bytes()
     assert run("plan", "new/prod.yaml") == 0
+
+
+def test_an_unsigned_archive_of_format_1_needs_its_own_flag(scene, monkeypatch, capsys):
+    def finish(self: ArchiveWriter, sign: object) -> None:
+        self._member(archive_writer.SUMS, "".join(self._sums).encode())
+        self._write(bytes(1024))
+
+    with monkeypatch.context() as patch:
+        patch.setattr(archive_writer, "FORMAT", 1)
+        patch.setattr(ArchiveWriter, "finish", finish)
+        patch.setattr("fournines.api.operations.backup.archive.read_archive",
+                      partial(read_archive, allow_unsigned=True))
+        assert run("backup", "-o", "a") == 0
+    scene.reinstall()
+    for arguments in (("--check",), ("new/cluster.yaml", "--yes")):
+        assert run("restore", "a", *arguments) == 1
+        assert "--allow-unsigned" in capsys.readouterr().err
+    assert (writes(scene), Path("new").exists()) == ([], False)
+    assert run("restore", "a", "--check", "--allow-unsigned") == 0
+    assert "not signed" in capsys.readouterr().out
+    assert run("restore", "a", "new/cluster.yaml", "--yes", "--allow-unsigned") == 0
+    assert scene["rows"].read_bytes() == ROWS
 
 
 def test_a_restore_asks_first(lost, capsys):

@@ -55,7 +55,8 @@ class Nodes:
         return Path(f"{self.root}/{node}{path}")
 
     def local(self, node: str, text: str) -> str:
-        for path in (copies.FOLDER, "/var/backups", copies.SCRIPT, PLACE, schedule.LAST_SUCCESS):
+        for path in (copies.FOLDER, "/var/backups", copies.SCRIPT, PLACE, schedule.LAST_SUCCESS,
+                     schedule.SIGNING_KEY):
             text = text.replace(path, str(self.at(node, path)))
         for old, new in (("192.168.52.", "127.0.0."), (f":{copies.PORT}\n", f":{self.port}\n"),
                          (f"Port {copies.PORT}", f"Port {self.port}"),

@@ -81,8 +81,12 @@ def settings(tmp_path: Path) -> dict:
     assert first == second
     assert (first.mode, first.secret, b"AGE-SECRET-KEY" in first.content) == (0o600, True, False)
     made = json.loads(first.content)
+    [key] = (item for item in opened.blueprint(opened.store()).files["ctl1"]
+             if item.path == made["signing_key"])
+    assert (key.mode, key.secret) == (0o600, True)
+    (tmp_path / "key").write_bytes(key.content)
     return {**made, "directory": str(tmp_path / "backups"), "last_success": str(tmp_path / "last"),
-            "holders": {}, "copy": ["true", "{}"],
+            "signing_key": str(tmp_path / "key"), "holders": {}, "copy": ["true", "{}"],
             "datasets": [{**each, "ready": ["true"], "dump": ["echo", each["name"]]}
                          for each in made["datasets"]]}
 
@@ -113,7 +117,8 @@ def test_only_this_nodes_oldest_archives_are_removed_and_only_after_a_success(se
     assert set(os.listdir(directory)) == kept
     broken = {**settings["datasets"][0], "dump": ["sh", "-c", "echo half; echo lost >&2; exit 2"]}
     for change, said in (({"datasets": [broken]}, "cannot read the databases: lost"),
-                         ({"operator": {**settings["operator"], "recipient": "x"}}, "age failed")):
+                         ({"operator": {**settings["operator"], "recipient": "x"}}, "age failed"),
+                         ({"signing_key": str(tmp_path / "missing")}, "openssl failed")):
         with pytest.raises(scheduled_backup.Failed, match=said):
             scheduled_backup.back_up({**settings, **change}, NOW_S + 9)
     with monkeypatch.context() as patch:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import os
 from contextlib import nullcontext
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
@@ -33,7 +32,7 @@ def backup(
             "--no-images", help="Leave out the image files of the layer images.")] = False,
         dry_run: DryRun = False, as_json: JsonOperation = False, via: ViaOption = Via.AUTO,
         ssh_config: SshConfig = None, yes: Yes = False, verbose: Verbose = False) -> int:
-    """Write an encrypted archive of the control plane, while it keeps serving.
+    """Write a signed, encrypted archive of the control plane, while it keeps serving.
 
     It holds the databases, the broker's definitions, OVN, image files on GlusterFS, the cluster file with the
     files that it names, and the secret store. It does not hold the data in Ceph or Swift. Only your identity
@@ -82,12 +81,15 @@ def restore(
             "--check", help="Only verify the archive and list its contents. Needs no node.")] = False,
         empty_ceph: Annotated[bool, typer.Option(
             "--empty-ceph", help="Ceph's disks are lost too: create an empty Ceph cluster.")] = False,
+        allow_unsigned: Annotated[bool, typer.Option(
+            "--allow-unsigned", help="Accept an archive of an earlier version, which did not sign. Anyone "
+                                     "with your public key could have written it.")] = False,
         dry_run: DryRun = False, yes: Yes = False, as_json: JsonOperation = False, verbose: Verbose = False,
         via: ViaOption = Via.AUTO, ssh_config: SshConfig = None) -> int:
     """Rebuild the control plane on blank controllers from a backup.
 
-    It needs only the archive and your identity. A damaged archive, or a controller that holds data, is
-    refused before any node is changed. After an interruption, run the same command again.
+    It needs only the archive and your identity. A damaged or unsigned archive, or a controller that holds
+    data, is refused before any node is changed. After an interruption, run the same command again.
 
     Example: `fournines restore prod-20270104T023000Z.tar.age cluster.yaml`
     """
@@ -95,14 +97,12 @@ def restore(
     from fournines.api.operations.backup.archive import read_archive
     from fournines.cli.operations.run import run_operation
     from fournines.cli.work import print_note
-    from fournines.cluster.identity import identity_file, read_identity
 
     if check and (file or empty_ceph or dry_run):
         raise FourninesError("--check reads only the archive",
                              hint="leave out the cluster file, --empty-ceph and --dry-run")
-    identity = read_identity(identity_file(os.environ, Path.home()).path)
     print_note(f"verifying {archive}")
-    checked = read_archive(archive, identity)
+    checked = read_archive(archive, allow_unsigned=allow_unsigned)
     if check:
         _show(checked, as_json=as_json)
         return 0
@@ -122,6 +122,7 @@ def _show(archive: Archive, *, as_json: bool) -> None:
         print(json.dumps(archive.summary(), indent=1))
         return
     print(f"intact: cluster {header.cluster}, release {header.release}, taken {header.created}")
+    print("signed by you or its controllers" if header.is_signed else "not signed")
     print("holds:\n  the cluster file and the secret store")
     for written in header.named_files:
         print(f"  {written}")

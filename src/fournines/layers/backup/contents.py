@@ -12,7 +12,7 @@ from fournines.layers.layer import Site
 
 OPERATOR_FILES = "backup.operator-files"
 """An entry of ``Site.secrets`` that is not in the secret store, because it holds that store: the operator's
-files and public key as JSON."""
+files, the public key and the signing key, as JSON."""
 
 
 def chosen(site: Site, *, images: bool) -> tuple[Dataset, ...]:

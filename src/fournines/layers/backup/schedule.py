@@ -28,6 +28,7 @@ from fournines.layers.shipped_library import library, script
 
 UNIT, TIMER = "fournines-backup.service", "fournines-backup.timer"
 SCRIPT, SETTINGS = "/usr/lib/fournines/scheduled_backup.py", "/etc/fournines/backup.json"
+SIGNING_KEY = "/etc/fournines/backup-signing.pem"
 LAST_SUCCESS = "/var/lib/fournines/last-backup"
 LAST, TIMER_ACTIVE = "backup.last", "backup.timer"
 FIRST = "backup: take the first backup"
@@ -92,14 +93,16 @@ def _nodes(site: Site) -> tuple[str, ...]:
         name for name in site.controllers if all(name in each.nodes for each in site.exchange.datasets))
 
 
-def _settings(site: Site, spec: BackupSpec, node: str) -> NodeFile:
+def _settings(site: Site, spec: BackupSpec, node: str) -> tuple[NodeFile, ...]:
     datasets = [{"name": each.name, "title": each.title, "ready": each.ready, "dump": each.dump,
                  "harmless": each.harmless} for each in contents.chosen(site, images=spec.images)]
+    operator = json.loads(site.secrets.get(contents.OPERATOR_FILES, "{}"))
+    key = NodeFile(SIGNING_KEY, operator.pop("signing_key", "").encode(), 0o600, secret=True)
     settings = {"node": node, "directory": spec.directory, "keep": spec.keep, "copy": spec.copy,
                 "holders": copies.commands(site.cluster), "last_success": LAST_SUCCESS, "datasets": datasets,
                 "description": contents.description(site, images=spec.images),
-                "operator": json.loads(site.secrets.get(contents.OPERATOR_FILES, "{}"))}
-    return NodeFile(SETTINGS, json.dumps(settings, indent=1).encode() + b"\n", 0o600, secret=True)
+                "operator": operator, "signing_key": SIGNING_KEY}
+    return NodeFile(SETTINGS, json.dumps(settings, indent=1).encode() + b"\n", 0o600, secret=True), key
 
 
 def _units(spec: BackupSpec) -> tuple[NodeFile, ...]:
@@ -148,8 +151,8 @@ def contribute(site: Site) -> Contribution:
     return replace(
         held,
         packages=dict.fromkeys(nodes, site.distribution.packages.backup),
-        files={**held.files, **{name: (*shared, _settings(site, spec, name), *copies.sender_files(site, name))
-                                for name in nodes}},
+        files={**{name: (*shared, *_settings(site, spec, name), *copies.sender_files(site, name))
+                  for name in nodes}, **held.files},
         services=(Service(TIMER, nodes, (_TIMER_FILE, f"/etc/systemd/system/{UNIT}"),
                           Gate(Fact(TIMER_ACTIVE), 30.0)), *held.services),
         steps=(first,) if has_place(site.cluster) else (),
@@ -171,5 +174,6 @@ def leftovers(cluster: Cluster) -> Work:
     idle = tuple(name for name in controllers if spec is None or (spec.nodes and name not in spec.nodes))
     in_use = {*controllers, *(node.name for node in copies.holders(cluster))}
     others = tuple(node.name for node in cluster.nodes if node.name not in in_use)
-    ended = retire("backup", (TIMER,), idle).then(withdraw("backup", SETTINGS, idle)) if idle else Work()
+    secrets = withdraw("backup", SETTINGS, idle) + withdraw("backup", SIGNING_KEY, idle)
+    ended = retire("backup", (TIMER,), idle).then(secrets) if idle else Work()
     return ended + (retire("backup", (copies.UNIT,), others) if others else Work())

@@ -4,7 +4,8 @@
     site/...                the cluster file, the files that it names and the secret store
     outside/N               named files that are not below the cluster file's directory
     data/NAME.000000 ...    each dataset in pieces, because tar needs a member's size before its content
-    SHA256SUMS              of all other members, as sha256sum(1) prints them; always last
+    SHA256SUMS              of the members above, as sha256sum(1) prints them
+    SHA256SUMS.sig          its Ed25519 signature, from format 2 on; always last
 """
 
 from __future__ import annotations
@@ -16,8 +17,8 @@ import tarfile
 import time
 from collections.abc import Callable, Mapping
 
-FORMAT = 1
-HEADER, SUMS = "backup.json", "SHA256SUMS"
+FORMAT = 2
+HEADER, SUMS, SIGNATURE = "backup.json", "SHA256SUMS", "SHA256SUMS.sig"
 PIECE_BYTES = 16 << 20
 SUFFIX = ".tar.age"
 
@@ -54,8 +55,10 @@ class ArchiveWriter:
         if self._buffer or not self._pieces:
             self._piece()
 
-    def finish(self) -> None:
-        self._member(SUMS, "".join(self._sums).encode())
+    def finish(self, sign: Callable[[bytes], bytes]) -> None:
+        sums = "".join(self._sums).encode()
+        self._member(SUMS, sums)
+        self._member(SIGNATURE, sign(sums))
         self._write(bytes(2 * tarfile.BLOCKSIZE))
 
     def _piece(self) -> None:

@@ -19,10 +19,19 @@ from pathlib import Path
 
 from pydantic import BaseModel, ValidationError
 
-from fournines.cluster.identity import VARIABLE, Damaged, Identity, WrongIdentity
+from fournines.api.operations.backup import signing
+from fournines.cluster.identity import (
+    VARIABLE,
+    Damaged,
+    Identity,
+    WrongIdentity,
+    identity_file,
+    read_identity,
+)
 from fournines.durable import flush_directory
 from fournines.errors import FourninesError, Refused
-from fournines.layers.node.archive_writer import FORMAT, HEADER, PIECE_BYTES, SUMS
+from fournines.layers.node.archive_writer import FORMAT, HEADER, PIECE_BYTES, SIGNATURE, SUMS
+from fournines.limits import ARCHIVE_MEMBERS, BACKUP_FILES_BYTES, size
 
 _PIECE = re.compile(r"data/(.+)\.(\d{6,})")
 _LARGEST_MEMBER = 4 * PIECE_BYTES
@@ -46,6 +55,11 @@ class Header(BaseModel, frozen=True, strict=True):
     secret_store: str
     named_files: dict[str, str]
     """By the path in the cluster file."""
+
+    @property
+    def is_signed(self) -> bool:
+        """Whether its format has a signature."""
+        return self.format > 1
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,18 +91,23 @@ class Archive:
         """Plain data for ``--json``."""
         header = self.header
         return {"archive": str(self.path), "bytes": self.path.stat().st_size, "format": header.format,
+                "signed": header.is_signed,
                 "cluster": header.cluster, "release": header.release, "created": header.created,
                 "datasets": [{"name": name, "title": title, "bytes": self.sizes[name]}
                              for name, title in header.datasets.items()],
                 "named_files": list(header.named_files), "left_out": list(header.left_out)}
 
 
-def read_archive(path: Path, identity: Identity) -> Archive:
-    """Decrypt the whole archive and compare every checksum. Raises ``Refused`` if it cannot be restored."""
+def read_archive(path: Path, identity: Identity | None = None, *, allow_unsigned: bool = False) -> Archive:
+    """Decrypt the whole archive, and verify its checksums and signature. By default with your identity.
+
+    ``allow_unsigned`` accepts one of format 1, which anyone with your public key could have written. Raises
+    ``Refused`` if it cannot be restored."""
+    path, identity = Path(path), identity or read_identity(identity_file(os.environ, Path.home()).path)
     sums: dict[str, str] = {}
     files: dict[str, bytes] = {}
     sizes: dict[str, int] = {}
-    header = None
+    header, kept_bytes = None, 0
     with closing(_members(path, identity)) as members:
         for name, content in members:
             header = header or _header(path, name, content)
@@ -99,11 +118,24 @@ def read_archive(path: Path, identity: Identity) -> Archive:
                 sizes[piece[1]] = sizes.get(piece[1], 0) + len(content)
             else:
                 files[name] = content
+            kept_bytes += len(name) + (0 if piece else len(content))
+            if kept_bytes > BACKUP_FILES_BYTES or len(sums) > ARCHIVE_MEMBERS:
+                raise Refused(f"{path} is too large: the limits are {ARCHIVE_MEMBERS:,} members, and "
+                              f"{size(BACKUP_FILES_BYTES)} besides the dumps",
+                              hint="name a file that fournines backup wrote")
     if header is None or SUMS not in files:
         raise _damaged(path, "it ends before its checksums")
-    del sums[SUMS]
-    if files.pop(SUMS) != "".join(f"{digest}  {name}\n" for name, digest in sums.items()).encode():
+    sums = {name: digest for name, digest in sums.items() if name not in (SUMS, SIGNATURE)}
+    listed = files.pop(SUMS)
+    if listed != "".join(f"{digest}  {name}\n" for name, digest in sums.items()).encode(errors="replace"):
         raise _damaged(path, "its checksums do not match")
+    if not header.is_signed and not allow_unsigned:
+        raise Refused(f"{path} is not signed, so anyone with your public key could have written it",
+                      hint="earlier versions did not sign. If you trust where it was kept, add "
+                           "--allow-unsigned: a restore runs its content as root")
+    if header.is_signed and not signing.is_valid(files.pop(SIGNATURE, b""), listed, identity, header.cluster):
+        raise Refused(f"{path} has no valid signature: neither you nor its cluster's controllers wrote it",
+                      hint="use another copy of it, or an earlier backup")
     named = (header.cluster_file, header.secret_store, *header.named_files.values())
     if lacking := [*(header.datasets.keys() - sizes.keys()), *(set(named) - files.keys())]:
         raise _damaged(path, f"it lacks {min(lacking)!r}")

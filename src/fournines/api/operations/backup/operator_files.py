@@ -10,10 +10,12 @@ from dataclasses import dataclass
 from pathlib import Path, PurePosixPath
 from typing import TYPE_CHECKING, Protocol
 
+from fournines.api.operations.backup import signing
 from fournines.cluster.document import read_document
 from fournines.errors import FourninesError
 
 if TYPE_CHECKING:
+    from fournines.cluster.identity import Identity
     from fournines.cluster.needs import SecretNeed
 
 
@@ -35,10 +37,11 @@ class OperatorFiles:
     """For backup.json: which member is which file."""
     members: dict[str, bytes]
 
-    def for_nodes(self, recipient: str) -> str:
-        """As JSON for scheduled backups, with the public key to encrypt them for."""
-        return json.dumps({"recipient": recipient, "description": self.description, "files": {
-            name: base64.b64encode(content).decode() for name, content in self.members.items()}})
+    def for_nodes(self, identity: Identity, cluster: str) -> str:
+        """As JSON for scheduled backups, with the public key to encrypt them for and the key to sign them."""
+        files = {name: base64.b64encode(content).decode() for name, content in self.members.items()}
+        return json.dumps({"recipient": identity.recipient, "signing_key": signing.pem_of(identity, cluster),
+                           "description": self.description, "files": files})
 
 
 def is_below(written: str) -> bool:

@@ -10,7 +10,7 @@ from functools import partial
 from pathlib import Path
 
 from fournines.api.connection import Via
-from fournines.api.operations.backup import operator_files
+from fournines.api.operations.backup import operator_files, signing
 from fournines.api.operations.backup.archive import Archive, new_archive
 from fournines.api.operations.backup.progress import refuse_half_loaded
 from fournines.api.operations.backup.streams import ready_node, size_text, streams
@@ -89,7 +89,7 @@ async def _write(path: Path, sources: Mapping[str, str], images: bool, via: Via,
                                            sink=archive.add, harmless=each.harmless)
                 await asyncio.to_thread(archive.end)
                 context.notice(f"{each.title}: {size_text(size)}")
-        archive.finish()
+        archive.finish(signing.key_of(context.store.identity, site.cluster.name).sign)
     _report(context, new.verified)
 
 

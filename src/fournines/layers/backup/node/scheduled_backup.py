@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Takes one backup on this node, encrypts it with age(1), copies it off, and removes this node's oldest ones.
+"""Takes one backup on this node, signs and encrypts it, copies it off, and removes this node's oldest ones.
 
     scheduled_backup.py SETTINGS
 
@@ -13,6 +13,7 @@ import hashlib
 import json
 import subprocess
 import sys
+import tempfile
 import time
 from collections.abc import Sequence
 from contextlib import suppress
@@ -25,6 +26,18 @@ from fournines.layers.node.archive_directory import Failed, prune, refuse_full, 
 from fournines.layers.node.archive_writer import ArchiveWriter, file_name
 
 NETWORK_FILE_SYSTEMS = ("nfs", "nfs4", "cifs", "smb3", "ceph", "fuse.ceph-fuse", "fuse.sshfs")
+
+
+def sign(sums: bytes, key: str) -> bytes:
+    """For Ed25519, openssl reads only a file."""
+    with tempfile.NamedTemporaryFile() as message:
+        message.write(sums)
+        message.flush()
+        done = subprocess.run(("openssl", "pkeyutl", "-sign", "-rawin", "-inkey", key, "-in", message.name),
+                              stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, check=False)
+    if done.returncode:
+        raise Failed(f"openssl failed with exit status {done.returncode}")
+    return done.stdout
 
 
 def dump(settings: dict[str, Any], into: IO[bytes], at_s: float) -> None:
@@ -42,7 +55,7 @@ def dump(settings: dict[str, Any], into: IO[bytes], at_s: float) -> None:
                        or data_command.run(each["dump"], each["harmless"], archive.add)):
             raise Failed(f"cannot read {each['title']}: {problem}")
         archive.end()
-    archive.finish()
+    archive.finish(lambda sums: sign(sums, settings["signing_key"]))
 
 
 def write_archive(settings: dict[str, Any], path: Path, at_s: float) -> None:
