@@ -38,6 +38,8 @@ class Dataset:
     """Selects what to load from a small file."""
     bulk: bool = False
     """It can be far larger than the rest, so the operator may leave it out."""
+    active_passive: bool = False
+    """Only the node that runs its service is ready."""
 
 
 def pipeline(script: str, *arguments: str) -> tuple[str, ...]:

@@ -18,6 +18,7 @@ from fournines.api.operations.backup.archive import read_archive
 from fournines.api.operations.backup.unpacking import unpack
 from fournines.api.operations.operation import Context
 from fournines.blueprint.snapshot import Snapshot
+from fournines.blueprint.steps import On
 from fournines.errors import ClusterFileError
 from fournines.findings import Severity
 from fournines.layers.backup import schedule
@@ -40,7 +41,7 @@ def scheduled(folder: Path, settings: str = "{}", example: str = "three-controll
     ("{copy: [rsync, 'vault:']}", "cloud", "has no {}"), ("{warn_after_hours: 24}", "cloud", "25 or more"),
     ("{nodes: [cmp1]}", "cloud", "not a controller"), ("{images: false}", "cloud", "no layer images"),
     ("{copy_to: [ctl1]}", "cloud", "is a controller"), ("{copy_to: [cmp9]}", "cloud", "not a node"),
-    ("{}", "guide-two-node", "active-passive")])
+    ("{nodes: [node1]}", "guide-two-node", "active-passive")])
 def test_wrong_settings_are_refused(tmp_path, settings, example, said):
     with pytest.raises(ClusterFileError) as raised:
         scheduled(tmp_path, settings, example).blueprint_with_placeholders()
@@ -131,6 +132,32 @@ def test_only_this_nodes_oldest_archives_are_removed_and_only_after_a_success(se
         with pytest.raises(scheduled_backup.Failed, match=f"was not copied: .*{said}"):
             scheduled_backup.back_up({**settings, "copy": copy}, NOW_S + 9)
     assert (tmp_path / "last").read_text().startswith(f"{NOW_S + 2} ")
+
+
+@pytest.mark.tool("age", "age")
+@pytest.mark.parametrize(("database", "broker", "datasets"), [
+    ("true", "true", ["databases.sql.gz", "broker-definitions.json"]),
+    ("true", "false", ["databases.sql.gz"]), ("false", "true", None)])
+def test_the_node_with_the_active_database_takes_the_backup(tmp_path, tool, monkeypatch, database, broker,
+                                                            datasets):
+    monkeypatch.setenv("FOURNINES_SECRET_LAB_SWITCHES", "made-up")
+    opened = scheduled(tmp_path, "{copy: ['true', '{}']}", "guide-two-node")
+    blueprint = opened.blueprint(opened.store())
+    assert blueprint.step(schedule.FIRST).on is On.EACH
+    files = {item.path: item.content for item in blueprint.files["node2"]}
+    (tmp_path / "key").write_bytes(files[schedule.SIGNING_KEY])
+    made = json.loads(files[schedule.SETTINGS])
+    own = scheduled_backup.for_this_node({
+        **made, "directory": str(tmp_path / "b"), "last_success": str(tmp_path / "last"),
+        "signing_key": str(tmp_path / "key"),
+        "datasets": [{**each, "ready": [ready], "dump": ["echo"]}
+                     for each, ready in zip(made["datasets"], (database, broker), strict=True)]})
+    assert (own is None) == (datasets is None)
+    if own:
+        scheduled_backup.back_up(own, NOW_S)
+        header = read_archive(next((tmp_path / "b").iterdir())).header
+        assert list(header.datasets) == datasets
+        assert ("which node2 did not serve" in header.left_out[-1]) == (broker == "false")
 
 
 def test_a_restore_takes_no_backup_before_it_has_finished(tmp_path):

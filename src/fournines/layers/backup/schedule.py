@@ -55,7 +55,7 @@ def _spec(cluster: Cluster) -> BackupSpec:
 
 
 def check(cluster: Cluster) -> None:
-    """Raises ClusterFileError unless each of the nodes can take a complete backup alone."""
+    """Raises ClusterFileError for settings that do not fit the cluster."""
     if problems := [Finding(Severity.ERROR, what, instead, where=f"layers.backup{key}")
                     for what, instead, key in _problems(cluster, _spec(cluster))]:
         raise ClusterFileError(problems)
@@ -73,10 +73,10 @@ def _problems(cluster: Cluster, spec: BackupSpec) -> Iterator[tuple[str, str, st
                    "name other nodes: a restore begins by reinstalling the controllers", ".copy_to")
         elif name not in others:
             yield f"copy_to names {name}, which is not a node", proposal(name, others), ".copy_to"
-    for layer in ("database", "messaging"):
-        if cluster.pattern(layer) == "active-passive":
-            yield (f"scheduled backups need the layer {layer} on every controller, but it is active-passive",
-                   "remove the layer backup, and run fournines backup from a timer on your own machine", "")
+    passive = [layer for layer in ("database", "messaging") if cluster.pattern(layer) == "active-passive"]
+    if passive and spec.nodes:
+        yield (f"nodes is set, but the backup is taken wherever the active-passive layer {passive[0]} runs",
+               "remove nodes", ".nodes")
     if not spec.images and "images" not in cluster.layers:
         yield "images is false, but there is no layer images", "remove images", ".images"
 
@@ -95,7 +95,8 @@ def _nodes(site: Site) -> tuple[str, ...]:
 
 def _settings(site: Site, spec: BackupSpec, node: str) -> tuple[NodeFile, ...]:
     datasets = [{"name": each.name, "title": each.title, "ready": each.ready, "dump": each.dump,
-                 "harmless": each.harmless} for each in contents.chosen(site, images=spec.images)]
+                 "harmless": each.harmless, "active_passive": each.active_passive}
+                for each in contents.chosen(site, images=spec.images)]
     operator = json.loads(site.secrets.get(contents.OPERATOR_FILES, "{}"))
     key = NodeFile(SIGNING_KEY, operator.pop("signing_key", "").encode(), 0o600, secret=True)
     settings = {"node": node, "directory": spec.directory, "keep": spec.keep, "copy": spec.copy,
@@ -144,9 +145,12 @@ def contribute(site: Site) -> Contribution:
     has_one = OnAny(nodes, Fact(LAST, "at_s", Test.NE, None))
     remedy = f"read journalctl -u {UNIT} on a controller, then run systemctl start {UNIT} there"
     held = copies.contribute(site, spec, nodes, remedy)
-    first = Step(FIRST, On.FIRST, dict.fromkeys(nodes, (Unit("start", UNIT, timeout_s=_LONGEST_S),)),
+    # A passive node ends at once without a backup, so it must not wait for the active one's.
+    passive = any(each.active_passive for each in site.exchange.datasets)
+    first = Step(FIRST, On.EACH if passive else On.FIRST,
+                 dict.fromkeys(nodes, (Unit("start", UNIT, timeout_s=_LONGEST_S),)),
                  why="a wrong setting should fail now, not at night", unless=has_one,
-                 until=Gate(has_one, 30.0),
+                 until=None if passive else Gate(has_one, 30.0),
                  needs=tuple(start_of("backup", unit) for unit in (TIMER, *(s.unit for s in held.services))))
     return replace(
         held,

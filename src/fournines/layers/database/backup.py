@@ -37,4 +37,5 @@ def datasets(cluster: Cluster, requests: Exchange) -> tuple[Dataset, ...]:
         load=pipeline('gzip --decompress | "$@"', "mariadb", *_CONNECTION, "--binary-mode"),
         traces=(DATADIR, "-maxdepth", "1", "-type", "d", "!", "-name", ".*",
                 *(word for name in _SYSTEM for word in ("!", "-name", name))),
-        empty=pipeline('found=$("$@"); echo "$found" >&2; [ -z "$found" ]', *_query(_ONE_TABLE))),)
+        empty=pipeline('found=$("$@"); echo "$found" >&2; [ -z "$found" ]', *_query(_ONE_TABLE)),
+        active_passive=cluster.pattern("database") == "active-passive"),)

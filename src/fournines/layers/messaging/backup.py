@@ -30,7 +30,8 @@ def datasets(cluster: Cluster, requests: Exchange) -> tuple[Dataset, ...]:
         dump=("rabbitmqctl", "--quiet", "export_definitions", "-"),
         load=pipeline(_LOAD),
         traces=(DATADIR, "-type", "d", "(", "-path", "*/queues/*", "-o", "-path", "*/quorum/*/*", ")"),
-        edit=partial(added_by_operator, users)),)
+        edit=partial(added_by_operator, users),
+        active_passive=cluster.pattern("messaging") == "active-passive"),)
 
 
 def added_by_operator(our_users: Collection[str], exported: bytes) -> bytes:

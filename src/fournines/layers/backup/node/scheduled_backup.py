@@ -98,6 +98,23 @@ def is_remote(directory: Path) -> bool:
     return bool(kinds) and kinds[-1] in NETWORK_FILE_SYSTEMS
 
 
+def for_this_node(settings: dict[str, Any]) -> dict[str, Any] | None:
+    """The node that runs the first active-passive service takes the backup, and the others get None.
+
+    The data of a further one that runs elsewhere are left out."""
+    passive = [each for each in settings["datasets"] if each["active_passive"]]
+    elsewhere = [each for each in passive if data_command.run(each["ready"], "", len)]
+    if passive and passive[0] in elsewhere:
+        print(f"no backup is taken here: this node does not serve {passive[0]['title']}")
+        return None
+    here = [each for each in settings["datasets"] if each not in elsewhere]
+    left_out = [*settings["description"]["left_out"],
+                *(f"{each['title']}, which {settings['node']} did not serve" for each in elsewhere)]
+    return {**settings, "datasets": here, "description": {
+        **settings["description"], "datasets": {each["name"]: each["title"] for each in here},
+        "left_out": left_out}}
+
+
 def back_up(settings: dict[str, Any], at_s: float) -> None:
     """A backup counts only once it is off the controllers. One node that takes its copy is enough."""
     directory, cluster = Path(settings["directory"]), settings["description"]["cluster"]
@@ -122,6 +139,7 @@ def back_up(settings: dict[str, Any], at_s: float) -> None:
 
 if __name__ == "__main__":
     try:
-        back_up(json.loads(Path(sys.argv[1]).read_bytes()), time.time())
+        if own := for_this_node(json.loads(Path(sys.argv[1]).read_bytes())):
+            back_up(own, time.time())
     except (Failed, OSError) as error:
         sys.exit(str(error))
