@@ -1,5 +1,5 @@
 # A whole cloud: three controllers that also store data and route tenant traffic, and two computes.
-# `make demo-cloud` builds it in a lab. For real hosts, remove the settings marked "lab".
+# lab: `make demo-cloud` builds it. `fournines init --example cloud` writes it without the lab's settings.
 cluster: cloud
 release: 2026.1
 recovery:
@@ -31,7 +31,7 @@ layers:
   loadbalancer: {}
   etcd: {}
   ceph:
-    file_size: 10GiB            # lab; real hosts name disks, as devices: [/dev/sdb]
+    file_size: 10GiB            # lab; real hosts write devices: [/dev/sdb]
   ovn:
     floating_range: 172.24.4.100-172.24.4.200
     tunnel_network: tunnel
@@ -42,7 +42,7 @@ layers:
     standard_flavors: true
     quotas: {}                  # also for images and credentials
     keep_deleted_days: 90       # then the rows of deleted servers and volumes are purged
-    scratch: {size_gib: 1, in_memory: true}   # lab; real hosts write scratch: {}
+    scratch: {size_gib: 1, in_memory: true}   # lab
     workers: 1                  # lab
   compute:
     hypervisor: qemu            # lab

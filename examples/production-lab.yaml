@@ -4,7 +4,7 @@
 cluster: production-lab
 release: 2026.1
 recovery:
-  recover_within: 2m            # lab: emulated machines are slow
+  recover_within: 2m            # lab; real hosts write recover_within: 30s
 networks:
   management: {cidr: 192.168.62.0/24}
   tunnel:     {cidr: 10.0.63.0/24, interface: bond0.20}

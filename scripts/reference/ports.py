@@ -36,7 +36,7 @@ def page() -> str:
         "Ports",
         "Every port that the layers listen on. The [firewall](../layers/firewall.md) layer enforces "
         "*who may connect*; without it, any host with a route may. A node can always reach its own ports.",
-        "*Authentication* and *encryption* describe a cluster with TLS. With `tls: false` there are no client "
+        "*Authentication* and *encryption* describe a cluster with TLS. Without it there are no client "
         "certificates and no TLS, except where noted, and the ports that only TLS uses do not exist.",
         "* Without a `replication` network, that address is the management one.\n"
         "* Without a separate public VIP, the internal VIP has the public endpoints, open to anyone.\n"

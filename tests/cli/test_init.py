@@ -9,6 +9,7 @@ import pytest
 
 from fournines import cli
 from fournines.api import load
+from fournines.lab.substitutes import is_written_for_a_lab
 
 ROOT = Path(__file__).parents[2]
 KOLLA = ROOT / "tests" / "inventory" / "kolla" / "multinode"
@@ -31,6 +32,9 @@ def test_every_example_passes_check_with_the_firewall_and_tls(name, capsys):
     assert init("--example", name) == 0
     cluster = load("cluster.yaml").cluster
     assert "firewall" in cluster.layers
+    assert not cluster.specs.firewall.backend_clients
+    assert not is_written_for_a_lab(cluster)
+    assert set(cluster.choices.off) <= {("tls",)}
     assert bool(cluster.tls.apis) != ("TLS needs" in capsys.readouterr().out)
     assert cluster.tls.apis or "membership" in cluster.layers
     assert f"examples/{name}.yaml" not in Path("cluster.yaml").read_text()
@@ -50,6 +54,15 @@ def test_an_example_brings_its_policy_and_says_that_the_certificate_is_missing(c
     Path("policy/glance.yaml").write_text("{}")
     assert init("second.yaml", "--example", "production") == 2
     assert Path("policy/glance.yaml").read_text() == "{}"
+
+
+def test_the_values_of_a_site_are_marked(capsys):
+    assert init("--example", "cloud", "--json") == 0
+    lines = Path("cluster.yaml").read_text().splitlines()
+    todo = json.loads(capsys.readouterr().out)["todo"]
+    marked = [lines[int(each["where"].partition(":")[2])] for each in todo]
+    assert [line.strip().partition(":")[0] for line in marked] == [
+        "networks", "vips", "nodes", "devices", "floating_range"]
 
 
 def test_without_options_it_writes_three_controllers(tmp_path):

@@ -12,6 +12,7 @@ from fournines.api import signals, tls_stages
 from fournines.api.checking import refuse_unsafe
 from fournines.api.connection import Via, connected, is_cloud_lab, is_real
 from fournines.api.context import Notify, Opened, ignore
+from fournines.api.lab_settings import as_reached
 from fournines.api.operations import roster
 from fournines.api.operations.backup.progress import refuse_half_loaded
 from fournines.api.operations.fernet_state import note_keys
@@ -63,6 +64,7 @@ def apply(opened: Opened, saved: Plan | None = None, *, via: Via = Via.AUTO, ssh
                                          preflight=preflight and is_real(opened, via, ssh_config))
 
     refuse_unsafe(opened)
+    opened = as_reached(opened, via, ssh_config)
     what = f"apply of {opened.cluster.name}"
     with only_one(opened.state, what):
         store = opened.store()

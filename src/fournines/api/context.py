@@ -59,6 +59,8 @@ class Opened:
     """The same, but only during an unfinished upgrade: a lost node is being replaced or removed."""
     work_timeout_s: float | None = field(default=None, kw_only=True)
     """How long tenants' jobs may delay the stop of a daemon. By default, no job is broken."""
+    substitute: Callable[[Cluster], Cluster] | None = field(default=None, kw_only=True)
+    """What a lab has done to the file's cluster, if ``cluster`` is the result."""
 
     @property
     def state(self) -> Path:

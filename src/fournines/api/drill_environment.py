@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 
 from fournines.api.connection import Via, is_cloud_lab, is_lab, leave, transports_of
 from fournines.api.context import Notify, Opened, ignore, open_cluster
+from fournines.api.lab_settings import as_reached
 from fournines.errors import Refused
 
 if TYPE_CHECKING:
@@ -57,7 +58,7 @@ def check_firewall(opened: Opened, via: Via, on_notice: Notify) -> None:
     """
     from fournines.layers.firewall.spec import FirewallSpec
 
-    cluster = opened.cluster
+    cluster = as_reached(opened, via).cluster
     spec = cluster.spec(FirewallSpec)
     if spec is None or not cluster.vips or not cluster.layers.keys() & {"database", "messaging", "cache"}:
         return
@@ -106,6 +107,7 @@ async def environment_of(opened: Opened, via: Via, ssh_config: Path | None,
     from fournines.lab.lab import Lab
     from fournines.nodes.pipe import PipeNode
 
+    opened = as_reached(opened, via, ssh_config)
     store = opened.store()
     blueprint = opened.blueprint(store)
     lab = Lab(opened.cluster) if is_lab(opened, via) else None

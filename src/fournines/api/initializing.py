@@ -6,6 +6,7 @@ import os
 import re
 import socket
 import tempfile
+from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from difflib import get_close_matches
@@ -15,8 +16,10 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from fournines.api import checking
-from fournines.api.context import open_cluster
+from fournines.api.context import Opened, open_cluster
+from fournines.api.real_servers import TODO, for_real_servers
 from fournines.cluster.notation import shown
+from fournines.durable import write_output
 from fournines.errors import ClusterFileError, FourninesError
 from fournines.findings import Finding, Place, Severity
 
@@ -24,7 +27,8 @@ if TYPE_CHECKING:
     from fournines.inventory.writer import Key, Outline
 
 DEFAULT_EXAMPLE = "three-controllers"
-_FIREWALL = "  firewall: {}                  # list other hosts, such as one for drills, as backend_clients\n"
+_NO_TLS = Finding(Severity.WARNING, "TLS needs the layer loadbalancer and active-active APIs",
+                  "keep this cluster's networks private")
 _PACKAGE = Path(__file__).resolve().parents[1]
 
 
@@ -55,7 +59,7 @@ def summary(example: Path) -> str:
 
 
 def from_example(name: str, file: Path) -> Written:
-    """Copy an example with the files that it names, and turn on the firewall and the quotas.
+    """Write an example for real servers, with the files that it names.
 
     Raises ``FourninesError`` if there is no such example, or if the file exists.
     """
@@ -69,28 +73,13 @@ def from_example(name: str, file: Path) -> Written:
     text = known[name].read_text(encoding="utf-8")
     if re.fullmatch(r"[\w./-]+", str(file)):   # for the commands in its comments
         text = text.replace(f"examples/{name}.yaml", str(file))
-    text, skipped = _secured(_with_quotas(text))
+    text = for_real_servers(text)
     _create(file, text)
     _copy_named_files(known[name], text, file.parent)
-    return Written(file, _errors(text, file), skipped=skipped)
-
-
-def _with_quotas(text: str) -> str:
-    """The layer api is either on one line or a block. A VIP may have its name too."""
-    if "quotas:" in text:
-        return text
-    text = re.sub(r"(?m)^(  api: +\{services:.*)\}", r"\1, quotas: {}}", text)
-    return text.replace("\n  api:\n", "\n  api:\n    quotas: {}\n")
-
-
-def _secured(text: str) -> tuple[str, tuple[Finding, ...]]:
-    """Add the firewall, which some examples lack for the lab's sake, and say if TLS is impossible."""
-    if not re.search(r"(?m)^  firewall:", text):
-        text = re.sub(r"(?m)^layers:.*\n", lambda heading: heading[0] + _FIREWALL, text, count=1)
-    if re.search(r"(?m)^tls:", text):
-        return text, ()
-    return text, (Finding(Severity.WARNING, "TLS needs the layer loadbalancer and active-active APIs",
-                          "keep this cluster's networks private"),)
+    todo = tuple(Finding(Severity.WARNING, line.partition(TODO)[2], where=Place(str(file), number))
+                 for number, line in enumerate(text.splitlines(), 1) if TODO in line)
+    has_tls = re.search(r"(?m)^tls: false", text) is None and re.search(r"(?m)^(tls|  api):", text)
+    return Written(file, _errors(text, file, checking.check), todo, () if has_tls else (_NO_TLS,))
 
 
 def _copy_named_files(example: Path, text: str, directory: Path) -> None:
@@ -118,7 +107,7 @@ def from_inventory(inventory: Path, file: Path, globals_file: Path | None = None
     except OSError as problem:   # a directory that may not be searched
         raise FourninesError(f"{problem.filename}: {problem.strerror}",
                              hint="check the path and its permissions") from None
-    errors = _drop_refused(outline, file)
+    errors = _drop_refused(outline, file) or _errors(_text(outline), file, checking.refuse_unsafe)
     _create(file, _text(outline))
     todo = tuple(Finding(Severity.WARNING, outline.todo[key], where=Place(str(file), number))
                  for number, (key, _) in enumerate(outline.lines(), 1) if key in outline.todo)
@@ -147,7 +136,7 @@ def _drop_refused(outline: Outline, file: Path) -> tuple[Finding, ...]:
         if _drop(outline, early):
             continue
         keys = dict(enumerate((key for key, _ in outline.lines()), 1))
-        errors = _errors(_text(outline), file)
+        errors = _errors(_text(outline), file, Opened.blueprint_with_placeholders)
         if not _drop(outline, [(keys.get(each.where.line, ()), each.summary, each.remedy) for each in errors
                                if isinstance(each.where, Place)]):
             return errors
@@ -165,14 +154,14 @@ def _drop(outline: Outline, problems: list[tuple[Key, str, str]]) -> bool:
     return len(outline.optional) < before
 
 
-def _errors(text: str, file: Path) -> tuple[Finding, ...]:
-    """What ``check`` would say. The trial file is in the same directory, because of relative paths."""
+def _errors(text: str, file: Path, judge: Callable[[Opened], object]) -> tuple[Finding, ...]:
+    """What loading and ``judge`` raise. The trial file is in the same directory, for relative paths."""
     try:
         with tempfile.NamedTemporaryFile("w", encoding="utf-8", dir=file.parent, prefix=".init-") as trial:
             trial.write(text)
             trial.flush()
             try:
-                open_cluster(Path(trial.name)).blueprint_with_placeholders()
+                judge(open_cluster(Path(trial.name)))
             except ClusterFileError as problem:
                 return tuple(replace(each, where=replace(each.where, file=str(file)))
                              for each in checking.with_lines(Path(trial.name), problem.findings)
@@ -191,18 +180,11 @@ def _refuse_existing(file: Path) -> None:
 
 
 def _create(file: Path, text: str) -> None:
+    _refuse_existing(file)
     try:
-        new = file.open("x", encoding="utf-8")
+        write_output(file, text.encode())
     except OSError as problem:
         raise _unwritable(file, problem) from None
-    try:
-        with new:
-            new.write(text)
-    except BaseException as problem:
-        file.unlink()
-        if isinstance(problem, OSError):
-            raise _unwritable(file, problem) from None
-        raise
 
 
 def _unwritable(file: Path, problem: OSError) -> FourninesError:

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 from fournines.api.checking import refuse_unsafe
 from fournines.api.connection import Via, connected, is_cloud_lab, is_real
 from fournines.api.context import Notify, Opened, ignore
+from fournines.api.lab_settings import as_reached
 
 if TYPE_CHECKING:
     from fournines.cluster.secrets import SecretStore
@@ -34,6 +35,7 @@ def plan(opened: Opened, *, via: Via = Via.AUTO, ssh_config: Path | None = None,
     risks a loss or a leak that it does not accept, or does not name a default that is newer than the cluster.
     """
     refuse_unsafe(opened)
+    opened = as_reached(opened, via, ssh_config)
     store = opened.store()
 
     async def run() -> Plan:
@@ -83,6 +85,8 @@ def verify(opened: Opened, *, wait_s: float = 0.0, via: Via = Via.AUTO, ssh_conf
     """
     from fournines.engine.wait_healthy import check
 
+    opened = as_reached(opened, via, ssh_config)
+
     async def run() -> tuple[Checked, ...]:
         async with _prepared(opened, opened.store(), via, ssh_config) as (nodes, blueprint):
             return await check(blueprint, nodes, wait_s, on_wait, paced=is_cloud_lab(opened, via))
@@ -98,6 +102,7 @@ def health(opened: Opened, *, wait_s: float = 0.0, via: Via = Via.AUTO, ssh_conf
     from fournines.engine.verify import verify as evaluate
     from fournines.engine.wait_healthy import check
 
+    opened = as_reached(opened, via, ssh_config)
     paced = is_cloud_lab(opened, via)
 
     async def run() -> tuple[Status, tuple[Checked, ...]]:

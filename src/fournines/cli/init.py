@@ -42,8 +42,8 @@ def init(
 ) -> int:
     """Write a commented cluster file, from an example or an inventory. Never overwrites a file.
 
-    The firewall is on, and so is TLS where the cluster can have it.
-    Values that an inventory does not give are marked TODO, and what could not be translated is listed.
+    It is for real servers, and `lab up` runs it too.
+    The values to fill in are marked TODO, and what could not be translated is listed.
     Exit code 0: the file passes `check`; 2: it was written, but needs editing first; 1: nothing was written.
 
     Examples: `fournines init --example cloud` · `fournines init prod.yaml --from-inventory multinode` ·

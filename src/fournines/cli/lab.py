@@ -18,6 +18,7 @@ import typer
 from fournines.api.checking import refuse_unsafe
 from fournines.api.connection import Via
 from fournines.api.context import Opened, labs_of, open_cluster
+from fournines.api.lab_settings import as_reached, for_lab, note_substitutes
 from fournines.bounded import read_limited
 from fournines.cli.options import ClusterOption, Json, JsonEvents, MaybeFile, Verbose
 from fournines.errors import FourninesError, LabUnavailable
@@ -32,6 +33,8 @@ app = typer.Typer(no_args_is_help=True, help="Run a cluster as containers or vir
 
 MachineName = Annotated[str, typer.Argument(metavar="NODE", help="Name of a node in the cluster file.")]
 Command = Annotated[list[str], typer.Argument(metavar="COMMAND...", help="Put -- before it.")]
+KeepSettings = Annotated[bool, typer.Option(
+    "--keep-settings", help="Substitute nothing: nodes that need disks or KVM run under QEMU.")]
 Bare = Annotated[bool, typer.Option("--bare", help=(
     "Give the nodes only a base system. apply installs the packages from a local repository."))]
 
@@ -55,7 +58,7 @@ def check() -> int:
 
 
 @app.command()
-def image(file: MaybeFile = None, bare: Bare = False) -> int:
+def image(file: MaybeFile = None, bare: Bare = False, keep_settings: KeepSettings = False) -> int:
     """Build the node image for a cluster file in advance, and print its path.
 
     This downloads packages and takes a few minutes. All labs share the image until its package list changes.
@@ -64,7 +67,7 @@ def image(file: MaybeFile = None, bare: Bare = False) -> int:
     """
     from fournines.lab.lab import Lab
 
-    opened = open_cluster(file)
+    opened = for_lab(open_cluster(file), _show_note, keep_settings=keep_settings)
     print(Lab(opened.cluster, progress=_show_progress).make_image(opened.hardware(), bare=bare))
     return 0
 
@@ -90,12 +93,16 @@ def up(file: MaybeFile = None,
        machines_only: Annotated[bool, typer.Option("--machines-only", help="Boot without applying.")] = False,
        own_kernel: Annotated[bool, typer.Option("--own-kernel", help=(
            "Run every node under User-Mode Linux, even if no layer needs it."))] = False,
-       as_json: JsonEvents = False, bare: Bare = False, verbose: Verbose = False) -> int:
+       keep_settings: KeepSettings = False, as_json: JsonEvents = False, bare: Bare = False,
+       verbose: Verbose = False) -> int:
     """Boot the cluster file's nodes on this host, and apply the file to them.
 
     Running machines and a cached image are reused. A failed first boot is rolled back. Nodes are containers.
     One that needs DRBD or a watchdog runs under User-Mode Linux. One that needs KVM, Open vSwitch's kernel
     datapath, disks for Ceph, bonds or VLANs runs under QEMU.
+
+    A file for real servers gets substitutes, such as files for Ceph's disks and emulation for KVM, and a note
+    lists them. A file that has a lab's settings is taken as it is.
 
     A running lab follows the file: a new node gets a machine, and one with other addresses is rebooted with
     them. The machine of a node that has left the file stays until `fournines node remove`.
@@ -107,8 +114,10 @@ def up(file: MaybeFile = None,
     opened = open_cluster(file)
     if not machines_only:
         refuse_unsafe(opened)
+    opened = for_lab(opened, _show_note, keep_settings=keep_settings, own_kernel=own_kernel)
     state = Lab(opened.cluster, progress=_show_progress).up(opened.hardware(), own_kernel=own_kernel,
                                                             bare=bare)
+    note_substitutes(opened)
     opened.note_in_lab()
     if machines_only:
         if as_json:
@@ -135,6 +144,10 @@ def reinstall(nodes: Annotated[list[str], typer.Argument(metavar="NODE...", help
     print(json.dumps(lab.status().as_data(), indent=1) if as_json
           else f"reinstalled: {', '.join(dict.fromkeys(nodes))}")
     return 0
+
+
+def _show_note(note: str) -> None:
+    print(f"note: {note}", file=sys.stderr)
 
 
 def _show_progress(event: Event) -> None:
@@ -260,7 +273,7 @@ def tempest(
     if test_list and (regex or everything or not tests):
         raise typer.BadParameter("it cannot be combined with --regex or --all" if tests else
                                  f"{test_list} names no test", param_hint="--list")
-    opened = open_cluster(file)
+    opened = as_reached(open_cluster(file), Via.AUTO)
     directory = opened.state / "tempest" / time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
     results = run_tempest(opened.cluster, admin_environment(opened), directory,
                           Options(regex, not everything, concurrency, image, user, ram_mb, tests),

@@ -7,6 +7,7 @@ from pathlib import Path
 
 from fournines.cluster.specs import BACKUP_USER
 from fournines.cluster.topology import COMPUTE, CONTROLLER, GATEWAY, ROLES, STORAGE
+from fournines.distros import platform_of
 from fournines.inventory.addressing import MISSING, Resolver, add_addresses
 from fournines.inventory.customizing import (
     add_certificates,
@@ -130,6 +131,8 @@ def _layers(outline: Outline, deployment: Deployment, services: list[str], direc
     if "glance" in services:
         outline.put(("layers", "api", "quotas"), {}, "limits for each project's images and other records")
         outline.put(("layers", "api", "scratch"), {}, "bounded room for staged and converted images")
+    if platform_of(deployment.release or RELEASES[0]).release.purges:
+        outline.put(("layers", "api", "keep_deleted_days"), 90, "then deleted resources' rows are purged")
     if "cinder" in services and deployment.volume_backups:
         outline.put(("layers", "api", "volume_backups"), {}, "in Ceph's pool backups")
     if "designate" in services and (deployment.name_servers or not deployment.has_public_name):

@@ -15,6 +15,7 @@ from fournines.api import signals
 from fournines.api.applying import apply_connected
 from fournines.api.connection import Via, connected, is_cloud_lab, is_lab, is_real
 from fournines.api.context import Notify, Opened, ignore
+from fournines.api.lab_settings import as_reached
 from fournines.api.operations import staging
 from fournines.api.operations.lab_nodes import predates_lab
 from fournines.api.operations.operation import Apply, Context, Local, Operation, Stage, Steps
@@ -37,6 +38,8 @@ _AGAIN = "run the same command to continue"
 def preview(opened: Opened, operation: Operation, *, via: Via = Via.AUTO, ssh_config: Path | None = None,
             on_notice: Notify = ignore) -> Preview:
     """What ``operate`` would do. Changes no node. Raises ``Refused`` if the operation makes no sense now."""
+    opened = as_reached(opened, via, ssh_config)
+
     async def run() -> Preview:
         async with connected(opened, via, ssh_config) as nodes, AsyncExitStack() as closing:
             context = Context(opened, nodes, on_notice, is_cloud_lab(opened, via),
@@ -61,6 +64,8 @@ def operate(opened: Opened, operation: Operation, confirmed: Preview | None = No
     something else. Raises ``Refused`` if a stage is unsafe or another run holds the lock. A step that fails
     raises nothing: check that the result's ``outcome`` is ``done``. The callbacks are as for ``apply``.
     """
+    opened = as_reached(opened, via, ssh_config)
+
     async def run() -> OperationEnded:
         unfinished = _Unfinished.of(opened, operation, via)
         began, remembered = unfinished.read()

@@ -133,7 +133,7 @@ async def pending(opened: Opened, store: SecretStore, nodes: Mapping[str, Node])
     former = []
     for each in others:
         if now and (was := version_of(each, layers.SPECS, edition)):
-            former.append(was.cluster)
+            former.append(opened.substitute(was.cluster) if opened.substitute else was.cluster)
             for change in compare(was, now):
                 if each is record.completed or not change.is_refused:
                     found.setdefault((change.key, change.impact), change)

@@ -1,0 +1,85 @@
+"""What a lab puts in place of the settings that are meant for real servers. No I/O.
+
+Names, networks and addresses stay, so the machines are the same with and without these.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+from ipaddress import IPv4Network
+
+from fournines.cluster.topology import Cluster
+from fournines.layers.api.settings import ApiSettings
+from fournines.layers.api.specs.limits import Scratch
+from fournines.layers.ceph.spec import CephSpec
+from fournines.layers.compute.spec import ComputeSpec
+from fournines.layers.firewall.spec import FirewallSpec
+from fournines.layers.ovn.spec import OvnSpec
+from fournines.layers.swift.spec import SwiftSpec
+
+_OSD_FILE, _SCRATCH = "10GiB", Scratch(size_gib=1, in_memory=True)
+_PART_POWER = 6
+
+
+def is_written_for_a_lab(cluster: Cluster) -> bool:
+    """Whether the file has a setting that only labs use. Its author has then chosen the others too."""
+    ceph, swift, api = cluster.spec(CephSpec), cluster.spec(SwiftSpec), cluster.spec(ApiSettings)
+    compute, ovn = cluster.spec(ComputeSpec), cluster.spec(OvnSpec)
+    return any((ceph and (ceph.file_size or ceph.node_file_size), swift and swift.plain_directory,
+                api and api.scratch and api.scratch.in_memory,
+                compute and "qemu" in (compute.hypervisor, *compute.node_hypervisors.values()),
+                ovn and "userspace" in (ovn.datapath, *ovn.node_datapaths.values())))
+
+
+def substituted(cluster: Cluster, *, has_uml: bool = False) -> tuple[Cluster, tuple[str, ...]]:
+    """The cluster as a lab runs it, and each difference in words. Doing it twice changes nothing more."""
+    layers, said = dict(cluster.layers), []
+    for layer, settings, words in _hardware(cluster):
+        layers[layer] = settings
+        said.append(words)
+    firewall = cluster.spec(FirewallSpec)
+    is_implied = any(each.keys == ("layers", "firewall") for each in cluster.choices.implied)
+    if firewall and has_uml:
+        del layers["firewall"]
+        said.append("no firewall, which User-Mode Linux cannot run")
+    elif firewall and (said or is_implied) and (client := _excluded_client(cluster, firewall)):
+        layers["firewall"] = replace(firewall, backend_clients=(*firewall.backend_clients, client))
+        said.append(f"a firewall that admits the drills' clients at {client}")
+    return replace(cluster, layers=layers), tuple(said)
+
+
+def _hardware(cluster: Cluster) -> Iterator[tuple[str, object, str]]:
+    if (ceph := cluster.spec(CephSpec)) and (ceph.devices or ceph.node_devices):
+        in_files = CephSpec(file_size=_OSD_FILE, clients=ceph.clients, public_network=ceph.public_network)
+        yield "ceph", in_files, f"a file of {_OSD_FILE} for each node's Ceph disks"
+    if (swift := cluster.spec(SwiftSpec)) and not swift.plain_directory:
+        yield ("swift", replace(swift, devices=(), node_devices={}, plain_directory=True,
+                                part_power=min(swift.part_power, _PART_POWER)),
+               "a directory for Swift's disks")
+    if (compute := cluster.spec(ComputeSpec)) and compute != (
+            emulated := ComputeSpec("qemu", compute.consoles, disks=compute.disks)):
+        yield "compute", emulated, "emulation for KVM and the computes' hardware"
+    if (ovn := cluster.spec(OvnSpec)) and ovn.datapath != "userspace" and _has_own_tunnel_network(cluster):
+        yield "ovn", replace(ovn, datapath="userspace", node_datapaths={}), "the userspace datapath"
+    if api := cluster.spec(ApiSettings):
+        if api.scratch and not api.scratch.in_memory:
+            api = replace(api, scratch=_SCRATCH)
+            yield "api", api, f"{_SCRATCH.size_gib} GiB of memory for scratch space"
+        if compute and api.workers > 1:
+            yield "api", replace(api, workers=1), "one worker for each service"
+
+
+def _has_own_tunnel_network(cluster: Cluster) -> bool:
+    """The userspace datapath takes over its interface. Otherwise the chassis need a kernel, and get QEMU."""
+    shared = {"management", "replication", *(vip.network for vip in cluster.vips.values())}
+    return cluster.specs.ovn.tunnel_network not in shared
+
+
+def _excluded_client(cluster: Cluster, firewall: FirewallSpec) -> str:
+    if not cluster.vips or not cluster.layers.keys() & {"database", "messaging", "cache"}:
+        return ""
+    address = cluster.client_address(cluster.networks[cluster.service_vip.network])
+    if address is None or any(address in IPv4Network(entry) for entry in firewall.backend_clients):
+        return ""
+    return str(address)
