@@ -24,7 +24,7 @@ def cluster_file(folder: Path, tls: str | None, example: str = "cloud") -> Path:
     """A copy of an example. ``tls`` is the section's value, or None for no TLS."""
     text = re.sub(r"^tls:.*\n", "", (EXAMPLES / f"{example}.yaml").read_text(), flags=re.MULTILINE)
     file = folder / "cluster.yaml"
-    file.write_text(f"{text}tls: {tls or 'false'}\n")
+    file.write_text(f"{text}tls: {'false' if tls is None else tls}\n")
     return file
 
 

@@ -78,10 +78,6 @@ def with_option(service, section, option):
 
 
 @pytest.mark.parametrize(("text", "line", "said"), [
-    (CLOUD.replace("firewall: {}", "firewall: {backend_clients: [10.1.0.0/16, 0.0.0.0/0]}"), 16,
-     "every address"),
-    (CLOUD.replace("firewall: {}", "firewall: {backend_clients: [128.0.0.0/1]}"), 16, "part of the Internet"),
-    (CLOUD.replace("firewall: {}", "firewall: {backend_clients: [198.51.0.0/16]}"), 16, "floating IPs"),
     (CLOUD.replace("host: {}", "host: {hosts: {N2.example.org: 10.1.1.1}}"), 15, "the name of node n2"),
     (CLOUD.replace("host: {}", "host: {hosts: {localhost: 10.7.0.1}}"), 15, "loopback"),
     (CLOUD.replace("rack: a3", "rack: A-01"), 12, "a1 and A-01 may be one rack"),
@@ -95,8 +91,6 @@ def with_option(service, section, option):
      'replaces the value "vms" that Fournines sets'),
     (with_option("nova", "DEFAULT", "my_ip: 0.0.0.0"), 29, "sets for each node separately"),
     (with_option("nova", "DEFAULT", "host: one"), 29, "may defeat the recovery target"),
-    (PAIR.replace("/srv/more", "/var"), 13, "mounted over /var"),
-    (PAIR.replace("/srv/more", "/var/lib/mysql/log"), 12, "can hide volume more"),
     (PAIR.replace("7701", "2200"), 13, "the port of SSH"),
     (PAIR.replace("7701", "3306"), 13, "port 3306 has two uses"),
 ], ids=lambda value: "" if "\n" in str(value) else None)
@@ -104,6 +98,21 @@ def test_a_harmful_setting_passes_with_one_warning(check, text, line, said):
     code, ((found_line, found),) = check(text)
     assert (code, found_line) == (0, line)
     assert said in found
+
+
+@pytest.mark.parametrize(("text", "line", "said"), [
+    (CLOUD.replace("firewall: {}", "firewall: {backend_clients: [10.1.0.0/16, 0.0.0.0/0]}"), 16,
+     "every address"),
+    (CLOUD.replace("firewall: {}", "firewall: {backend_clients: [128.0.0.0/1]}"), 16, "part of the Internet"),
+    (CLOUD.replace("firewall: {}", "firewall: {backend_clients: [198.51.0.0/16]}"), 16, "floating IPs"),
+    (PAIR.replace("/srv/more", "/var"), 13, "mounted over /var"),
+    (PAIR.replace("/srv/more", "/var/lib/mysql/log"), 12, "can hide volume more"),
+], ids=range(5))
+def test_an_unsafe_setting_is_one_error_until_it_is_accepted(check, text, line, said):
+    code, ((found_line, found),) = check(text)
+    assert (code, found_line) == (1, line)
+    assert said in found
+    assert check(f"{text}{found.rpartition('or write ')[2]}\n") == (0, [])
 
 
 @pytest.mark.parametrize("text", [
@@ -122,7 +131,7 @@ def test_sound_settings_get_no_warning(check, text):
     (CLOUD.replace("  cache:", "  \u200bcache:"), [19], "zero width space"),
     (CLOUD.replace("name: hv", "name: hv\u00a0"), [13], "no-break space"),
     (CLOUD.replace("100.20-", "100.1-"), [24], "floating_range includes"),
-    (CLOUD.replace("  messaging: {}\n", ""), [24, 24], "needs the layer messaging"),
+    (CLOUD.replace("messaging: {}", "messaging: false"), [25, 25], "needs the layer messaging"),
 ], ids=range(6))
 def test_an_error_has_its_line_and_its_cause(check, text, lines, said):
     code, found = check(text)

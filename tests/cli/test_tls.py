@@ -66,13 +66,6 @@ def test_the_section_selects_the_stages(tmp_path: Path, written, apis, backends)
     assert (found.apis, found.backends) == (apis, backends)
 
 
-def test_only_a_file_without_tls_gets_the_warning(tmp_path: Path, check) -> None:
-    code, said = check(cluster_file(tmp_path, None))
-    assert (code, "in plain text" in said) == (0, True)
-    code, said = check(cluster_file(tmp_path, "{}"))
-    assert (code, "in plain text" in said) == (0, False)
-
-
 @pytest.mark.parametrize(("example", "written", "expected"), [
     ("cloud", "{public: genrated}", "write generated, or"),
     ("cloud", "{public: {certificate: cloud.pem}}", "needs key"),

@@ -9,6 +9,7 @@ from typing import ClassVar, Literal
 
 import pytest
 
+from fournines.cluster.defaults import Default
 from fournines.cluster.notation import Wrong
 
 EXAMPLES = Path(__file__).parents[2] / "examples"
@@ -129,6 +130,7 @@ class ApiSettings:
     workers: ClassVar[int] = 0
     flavors: ClassVar[Mapping[str, object]] = {}
     images: ClassVar[Mapping[str, object]] = {}
+    DEFAULTS = tuple(Default(("layers", "api", key), lambda data: None) for key in ("quotas", "scratch"))
 
 
 @pytest.fixture(scope="session")

@@ -44,7 +44,7 @@ def changes(example: str, old: str, new: str) -> dict[str, Kind]:
     (", cinder]\n    volume_backups: {}", "]",
      {"layers.api.services": Kind.DISRUPTIVE, "layers.api.volume_backups": Kind.DISRUPTIVE}),
     (", cinder]", ", cinder, heat]", {}),
-    ("  database: {}\n", "", {"layers.database": Kind.IMPOSSIBLE}),
+    ("database: {}", "database: false", {"layers.database": Kind.IMPOSSIBLE}),
     ("database: {}", "database: {pattern: active-passive}", {"layers.database.pattern": Kind.IMPOSSIBLE}),
     ("file_size: 10GiB", "devices: [/dev/sdb]", {"layers.ceph.file_size": Kind.IMPOSSIBLE}),
     ("10GiB", "10GiB\n    node_devices: {ctl1: [/dev/sdb]}", {"layers.ceph.node_devices": Kind.IMPOSSIBLE}),

@@ -7,6 +7,7 @@ import pytest
 from fournines.cluster.document import read_document
 from fournines.cluster.file import load
 from fournines.cluster.rules import advice
+from fournines.cluster.rules.refusals import refusals
 from fournines.cluster.timers import NAMES, derive
 from fournines.cluster.timers.overrides import ALIASES
 from fournines.errors import ClusterFileError
@@ -69,5 +70,6 @@ def test_a_fraction_as_fencing_parameter_is_one_error(loaded):
     ("images: {brick: /var/lib/glance/images/own}", "where its volume is mounted"),
     ("membership: {fencing: [{agent: fence_ipmilan}]}", "fence_ipmilan has no BMC address for a, b, c")])
 def test_settings_that_cannot_work_are_reported(loaded, layer, said):
-    (warning,) = advice(loaded("host: {}", layer))
-    assert said in warning.summary
+    cluster = loaded("host: {}", layer)
+    (finding,) = (*advice(cluster), *refusals(cluster))
+    assert said in finding.summary

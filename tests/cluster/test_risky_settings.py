@@ -1,4 +1,4 @@
-"""Valid files with a risky, incomplete or unused setting get one warning that names the setting."""
+"""Valid files with a risky, incomplete or unused setting get one finding that names the setting."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ import pytest
 
 from fournines.cluster.file import load
 from fournines.cluster.rules import advice
+from fournines.cluster.rules.refusals import refusals
 from fournines.errors import ClusterFileError
 from fournines.layers import SPECS
 
@@ -31,23 +32,27 @@ def san(disk):
 
 
 @pytest.fixture
-def warnings(tmp_path):
+def loaded(tmp_path):
     def read(layers, release="zed", more=""):
         (tmp_path / "c.yaml").write_text(FILE % (release, layers, more))
-        return advice(load(tmp_path / "c.yaml", SPECS))
+        return load(tmp_path / "c.yaml", SPECS)
 
     return read
+
+
+@pytest.fixture
+def warnings(loaded):
+    return lambda *written: advice(loaded(*written))
+
+
+@pytest.fixture
+def errors(loaded):
+    return lambda *written: refusals(loaded(*written))
 
 
 @pytest.mark.parametrize(("layers", "where", "said"), [
     (device("fence_redfsh"), f"{FENCING}.agent", "did you mean fence_redfish?"),
     (device("fence_homegrown"), f"{FENCING}.agent", "install it on every member"),
-    (device("fence_idrac", "method: Cycle"), FENCING, "before the node is off"),
-    (device("fence_idrac", "hexadecimal_kg: c0ffee"), FENCING, "bmc-key under secrets"),
-    (device("fence_redfish", r'username: "a\nb"'), FENCING, "line break"),
-    *((san(disk), "layers.san.volumes[0].disk", f"{disk} of volume v can be another disk")
-      for disk in ("/dev/sdc1", "/dev/nvme1n1", "/dev/dm-3", "/dev/mapper/mpathb")),
-    ("api: {services: [keystone, glance]}", "layers.api.services", "glance has no shared store"),
     ("api: {services: [keystone, cinder]}", "layers.api.services", "no volume can be created"),
     ("api: {services: [keystone, neutron]}", "layers.api.services", "add the layer network"),
     ("database: {volume: sql}", "layers.database.volume", "no effect with pattern active-active"),
@@ -57,19 +62,33 @@ def test_one_warning_names_the_setting(warnings, layers, where, said):
     (warning,) = warnings(layers)
     assert warning.where == where
     assert said in str(warning)
-    assert "c0ffee" not in str(warning)
+
+
+@pytest.mark.parametrize(("layers", "where", "said"), [
+    (device("fence_idrac", "method: Cycle"), FENCING, "before the node is off"),
+    (device("fence_idrac", "hexadecimal_kg: c0ffee"), FENCING, "bmc-key under secrets"),
+    (device("fence_redfish", r'username: "a\nb"'), FENCING, "line break"),
+    *((san(disk), "layers.san.volumes[0].disk", f"{disk} of volume v can be another disk")
+      for disk in ("/dev/sdc1", "/dev/nvme1n1", "/dev/dm-3", "/dev/mapper/mpathb")),
+    ("api: {services: [keystone, glance]}", "layers.api.services", "glance has no shared store"),
+])
+def test_one_error_names_the_setting(errors, layers, where, said):
+    (error,) = errors(layers)
+    assert error.where == where
+    assert said in str(error)
+    assert "c0ffee" not in str(error)
 
 
 @pytest.mark.parametrize("layers", [
     device("fence_ipmilan", "method: onoff"), device("fence_redfish", "ssl_insecure: true"),
     san("/dev/disk/by-id/wwn-0x5000"), san("/dev/mapper/mpath_sql"), san("/dev/sdata/sql"),
     "images: {}, api: {}", "database: {gcache_mib: 64}", "host: {time_pool: ntp2}"])
-def test_sound_settings_get_no_warning(warnings, layers):
-    assert warnings(layers) == ()
+def test_sound_settings_get_no_warning(warnings, errors, layers):
+    assert warnings(layers) == errors(layers) == ()
 
 
-def test_an_image_store_of_the_operator_can_be_accepted(warnings):
-    assert warnings("api: {}", more="audit: {accept: {GLA001: mounted from NFS}}") == ()
+def test_an_image_store_of_the_operator_can_be_accepted(errors):
+    assert errors("api: {}", "zed", "audit: {accept: {GLA001: mounted from NFS}}") == ()
 
 
 def test_an_unused_setting_is_refused_on_later_releases(warnings):
@@ -85,10 +104,9 @@ def test_the_line_break_that_ends_a_fencing_parameter_is_dropped(tmp_path):
 
 
 @pytest.mark.parametrize("use_tls", ["true", "'True'"])
-def test_start_tls_is_refused_with_ldaps(warnings, use_tls):
+def test_start_tls_is_refused_with_ldaps(errors, use_tls):
     layers = ("database: {}, messaging: {}, cache: {}, loadbalancer: {}, api: {services: [keystone], "
               "ldap_domains: {staff: {urls: [ldap://a, %s://b], users: dc=a, options: {use_tls: %s}}}}")
-    assert "use_tls with" not in str(warnings(layers % ("ldap", use_tls), "2026.1"))
-    with pytest.raises(ClusterFileError) as refused:
-        warnings(layers % ("ldaps", use_tls), "2026.1")
-    assert ["use_tls with an ldaps:// URL" in each.summary for each in refused.value.findings] == [True]
+    assert "use_tls with" not in str(errors(layers % ("ldap", use_tls), "2026.1"))
+    (error,) = errors(layers % ("ldaps", use_tls), "2026.1")
+    assert "use_tls with an ldaps:// URL" in error.summary

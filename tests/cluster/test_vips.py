@@ -8,6 +8,7 @@ from ruamel.yaml import YAML
 
 from fournines.cluster.file import load
 from fournines.cluster.rules import advice
+from fournines.cluster.rules.refusals import refusals
 from fournines.cluster.schema import schema
 from fournines.errors import ClusterFileError
 from fournines.layers import SPECS
@@ -59,12 +60,13 @@ def test_a_single_vip_named_public_is_the_service_vip(loaded):
     (BOTH, "{host: {}}", "VIP public serves nothing"),
     ("{internal: 10.0.0.9, db: 203.0.113.9}", "{database: {vip: db}}", "vip of layer database has no effect"),
 ])
-def test_usage_mistakes_warn_on_zed_and_are_refused_later(loaded, vips, layers, said):
-    (warning,) = advice(loaded(vips, "zed", layers))
-    assert said in warning.summary
+def test_usage_mistakes_open_on_zed_and_are_refused_later(loaded, vips, layers, said):
+    cluster = loaded(vips, "zed", layers)
+    (reported,) = (*advice(cluster), *refusals(cluster))
+    assert said in reported.summary
     with pytest.raises(ClusterFileError) as refused:
         loaded(vips, "epoxy", layers)
-    assert [finding.summary for finding in refused.value.findings] == [warning.summary]
+    assert [finding.summary for finding in refused.value.findings] == [reported.summary]
 
 
 @pytest.mark.parametrize(("vips", "said"), [

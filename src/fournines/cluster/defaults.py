@@ -10,11 +10,12 @@ from __future__ import annotations
 import copy
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
-from typing import Annotated, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Annotated, TypeAlias, TypeVar
 
-from pydantic import GetJsonSchemaHandler
+if TYPE_CHECKING:   # every command imports this module, and these load slowly
+    from pydantic import GetJsonSchemaHandler
 
-from fournines.cluster.document import Data
+    from fournines.cluster.document import Data
 
 EDITION = 1
 """Raise it for a default that is added after a release. Stores without an edition have 0."""

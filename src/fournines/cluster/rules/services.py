@@ -50,12 +50,12 @@ def service_refusals(cluster: Cluster) -> Iterator[Problem]:
 def _ldap_domains(cluster: Cluster) -> Iterator[Problem]:
     for name, domain in cluster.specs.api.ldap_domains.items():
         path = ("layers", "api", "ldap_domains", name)
-        if not domain.is_encrypted:
+        starts_tls = str(domain.options.get("use_tls")).lower() in ("true", "yes", "on", "1")
+        if not (domain.is_encrypted or starts_tls):
             yield from unless_accepted("plain-ldap", cluster.accepted_risks, Problem(
                 (*path, "urls"), f"the passwords of domain {name} would cross the network in plain text",
                 "write ldaps:// URLs, or use_tls: true under options"))
-        if str(domain.options.get("use_tls")).lower() in ("true", "yes", "on", "1") and any(
-                url.startswith("ldaps:") for url in domain.urls):
+        if starts_tls and any(url.startswith("ldaps:") for url in domain.urls):
             yield Problem((*path, "options", "use_tls"),
                           f"domain {name} has use_tls with an ldaps:// URL, so Keystone refuses every login",
                           "remove use_tls, or write ldap:// URLs for StartTLS")
