@@ -22,6 +22,7 @@ nodes:
 
 layers:
   host: {}
+  backup: false                 # lab; real hosts write backup: {directory: /mnt/backups}
   firewall: false               # lab
   membership: {fencing: lab}     # on real hosts, list the BMCs: docs/layers/membership.md
   storage:

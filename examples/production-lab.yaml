@@ -22,6 +22,7 @@ nodes:
      interfaces: {management: bond0.10}}
 layers:
   host: {}
+  backup: false                 # lab
   firewall: {backend_clients: [192.168.62.254]}   # lab: the drills' SQL and AMQP clients
   database: {}
   messaging: {}

@@ -16,6 +16,7 @@ nodes:
   - {name: ctl3, management: 192.168.42.13, replication: 10.0.42.13, rack: r3, power: pdu-c}
 layers:
   host: {}
+  backup: false                 # lab; real hosts write backup: {directory: /mnt/backups}
   firewall: {backend_clients: [192.168.42.254]}   # lab: the drills' SQL and AMQP clients
   database:     {pattern: active-active}
   messaging:    {pattern: active-active}

@@ -25,6 +25,7 @@ nodes:
 
 layers:
   host: {}
+  backup: false                 # lab; real hosts write backup: {directory: /mnt/backups}
   firewall: {backend_clients: [192.168.42.254]}   # lab: the drills' SQL and AMQP clients
   database: {buffer_pool_mib: 128}
   messaging: {disk_reserve_mb: 100}

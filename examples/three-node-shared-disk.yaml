@@ -23,6 +23,7 @@ nodes:
 
 layers:
   host: {}
+  backup: false                 # lab; real hosts write backup: {directory: /mnt/backups}
   firewall: {backend_clients: [192.168.42.254]}   # lab: the drills' SQL and AMQP clients
   membership: {fencing: lab}     # on real hosts, list the BMCs: docs/layers/membership.md
   san:

@@ -108,7 +108,7 @@ def test_an_older_cluster_is_read_as_it_was_deployed_until_its_file_decides() ->
     assert made.cluster.layers["api"].openid_connect.membership_days == 7
     found = errors(made)
     assert [*found] == ["layers.firewall", "layers.cache", "layers.api.quotas", "layers.api.scratch",
-                        "layers.api.openid_connect.membership_days"]
+                        "layers.api.openid_connect.membership_days", "layers.backup"]
     assert "membership_days: 7 to keep" in found["layers.api.openid_connect.membership_days"]
 
     made.store().put({})   # writing the store does not make the cluster a new one

@@ -113,6 +113,7 @@ VIRTUAL_COMPUTE = {
 vips: {internal: 192.168.62.101}
 tls: false
 layers:
+  backup: false
   database: {}
   messaging: {}
   cache: {}
@@ -148,8 +149,7 @@ LABS: Mapping[str, Recipe] = {
   - {name: far1, arbitrator: true, management: 192.168.42.21, rack: r1}
   - {name: far2, arbitrator: true, management: 192.168.42.22, rack: r2}
 layers:
-  backup: {keep: 2}
-"""}),
+""", "backup: false": "backup: {keep: 2}"}),
     "cloud": _cloud(RELEASES[0]),
     "cloud-2026.2": _cloud("2026.2"),
     "optional-services": Recipe(_CLOUD, {

@@ -21,6 +21,7 @@ nodes:
 layers:
   host: {}
   firewall: false
+  backup: false
   database: {}
   cache: {}
   loadbalancer: {}

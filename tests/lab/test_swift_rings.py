@@ -29,6 +29,7 @@ nodes:
 layers:
   host: {}
   firewall: {backend_clients: [192.168.42.254]}
+  backup: false
   database: {}
   cache: {}
   loadbalancer: {}

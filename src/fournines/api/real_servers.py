@@ -15,6 +15,7 @@ _TO_FILL_IN = {
     r"nodes:": "write your servers' names and addresses",
     r" +(ceph: \{|swift: \{)?devices:": "name the blank disks",
     r" +(ovn: \{)?floating_range:": "write the floating IPs of your external network",
+    r" +backup: \{directory:": "mount a network file system there on every controller, or set copy instead",
     r" +(resources|volumes):": "name the disks of these volumes",
     r" +(membership: \{)?fencing: lab": "list your fence devices, because lab works only in a lab",
 }

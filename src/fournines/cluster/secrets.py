@@ -305,8 +305,8 @@ def open_store(path: Path, identity: IdentityFile) -> SecretStore:
         with _locked(identity.path):
             if not identity.path.exists():
                 create_identity(identity.path)
-                notes = (f"made a new identity: {identity.path}. Back it up: without it the secrets of your "
-                         "clusters cannot be read.",)
+                notes = (f"made a new identity: {identity.path}. Back it up: without it the secrets and "
+                         "backups of your clusters cannot be read.",)
     key = read_identity(identity.path)
     stored = _read(path, key) if _is_there(path) else Contents({})
     return SecretStore(path, key, stored.held, notes, stored.history, stored.edition)

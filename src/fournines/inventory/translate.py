@@ -104,6 +104,9 @@ def _layers(outline: Outline, deployment: Deployment, services: list[str], direc
 
     layer("host", "host names, time and kernel settings", time_servers=deployment.time_servers)
     layer("firewall", "only the nodes reach the back ends; list other hosts as backend_clients")
+    if all(CONTROLLER in host.roles for host in deployment.hosts):
+        outline.put(("layers", "backup"), {"directory": "/mnt/backups"}, "no other node can store copies",
+                    todo="mount a network file system there on every controller, or set copy instead")
     layer("database", "MariaDB with Galera")
     layer("messaging", "RabbitMQ")
     layer("cache", "memcached")

@@ -12,6 +12,7 @@ from ipaddress import IPv4Network
 from fournines.cluster.topology import Cluster
 from fournines.layers.api.settings import ApiSettings
 from fournines.layers.api.specs.limits import Scratch
+from fournines.layers.backup.spec import BackupSpec
 from fournines.layers.ceph.spec import CephSpec
 from fournines.layers.compute.spec import ComputeSpec
 from fournines.layers.firewall.spec import FirewallSpec
@@ -38,6 +39,10 @@ def substituted(cluster: Cluster, *, has_uml: bool = False) -> tuple[Cluster, tu
     for layer, settings, words in _hardware(cluster):
         layers[layer] = settings
         said.append(words)
+    backup = cluster.spec(BackupSpec)
+    if backup and not backup.copy and cluster.nodes == cluster.controllers:
+        del layers["backup"]
+        said.append("no scheduled backups, for lack of a network file system or another node")
     firewall = cluster.spec(FirewallSpec)
     is_implied = any(each.keys == ("layers", "firewall") for each in cluster.choices.implied)
     if firewall and has_uml:

@@ -14,6 +14,7 @@ nodes:
 layers:
   host: {}
   firewall: false
+  backup: false
   database: {}
   messaging: {}
   cache: {}

@@ -16,6 +16,7 @@ nodes:
 layers:
   host: {}
   firewall: {}
+  backup: false
   database: {}
   cache: {}
   loadbalancer: {}

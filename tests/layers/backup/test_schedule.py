@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import shutil
 import subprocess
 from itertools import chain
@@ -12,6 +13,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from fournines.api import checking
 from fournines.api.context import Opened, load
 from fournines.api.operations.backup import restoring
 from fournines.api.operations.backup.archive import read_archive
@@ -21,7 +23,7 @@ from fournines.blueprint.snapshot import Snapshot
 from fournines.blueprint.steps import On
 from fournines.errors import ClusterFileError
 from fournines.findings import Severity
-from fournines.layers.backup import schedule
+from fournines.layers.backup import copies, schedule
 from fournines.layers.backup.node import scheduled_backup
 from fournines.layers.backup.spec import BackupSpec
 from tls_cluster import EXAMPLES, OWN, cluster_file, write_own
@@ -30,7 +32,7 @@ NOW_S = 1_800_000_000
 
 
 def scheduled(folder: Path, settings: str = "{}", example: str = "three-controllers") -> Opened:
-    text = (EXAMPLES / f"{example}.yaml").read_text()
+    text = re.sub(r"(?m)^  backup:.*\n", "", (EXAMPLES / f"{example}.yaml").read_text())
     (folder / "cluster.yaml").write_text(text.replace("layers:\n", f"layers:\n  backup: {settings}\n"))
     return load(folder / "cluster.yaml")
 
@@ -167,6 +169,31 @@ def test_a_restore_takes_no_backup_before_it_has_finished(tmp_path):
                     restoring._starting(context.site, context.blueprint)):
         assert schedule.FIRST not in {*partial.needs, *chain(*partial.needs.values())}
     assert [stage.title for stage in restoring._afterwards(context)] == [schedule.FIRST]
+
+
+def test_a_cloud_has_backups_on_other_nodes_unless_it_opts_out(tmp_path):
+    blueprint = load(EXAMPLES / "smallest.yaml").blueprint_with_placeholders()
+    assert schedule.FIRST in blueprint.needs
+    assert [node for node, own in blueprint.directories.items()
+            if copies.DIRECTORY in {each.path for each in own}] == ["cmp1", "cmp2"]
+    off = scheduled(tmp_path, "false", "smallest")
+    assert checking.check(off) == []
+    assert not [name for name in off.blueprint_with_placeholders().needs if name.startswith("backup")]
+    assert {step.name for step in schedule.leftovers(off.cluster).steps} == {
+        *(f"backup: stop and disable {unit}" for unit in (schedule.TIMER, copies.UNIT)),
+        *(f"backup: remove {path}" for path in (schedule.SETTINGS, schedule.SIGNING_KEY))}
+
+
+def test_a_cluster_of_controllers_names_a_place_or_opts_out(tmp_path):
+    for settings in ("false", "{directory: /mnt/vault}", "{copy: [cp, '{}', /mnt]}"):
+        checking.check(scheduled(tmp_path, settings))
+    file = scheduled(tmp_path).file
+    for text in (file.read_text(), file.read_text().replace("  backup: {}\n", "")):
+        file.write_text(text)
+        opened = load(file)
+        with pytest.raises(ClusterFileError) as raised:
+            checking.check(opened)
+        assert [each.remedy.endswith("backup: false") for each in raised.value.findings] == [True]
 
 
 def test_without_a_place_no_first_backup_fails_an_apply_or_a_restore(tmp_path):

@@ -12,6 +12,7 @@ nodes:
   - {name: ctl3, roles: [controller, storage], management: 192.168.42.13, public: 203.0.113.13}
 layers:
   host: {}
+  backup: false
   database: {}
   cache: {}
   loadbalancer: {}

@@ -34,9 +34,18 @@ def _undecided(cluster: Cluster) -> Iterator[Problem]:
                       f"with which {each.effect}", how_to_decide(each))
 
 
+def _backups_on_controllers(cluster: Cluster) -> Iterator[Problem]:
+    if "backup" in cluster.layers and cluster.nodes == cluster.controllers \
+            and not cluster.specs.backup.names_a_place:
+        yield Problem(("layers", "backup"), "every node is a controller, so the backups would be lost with "
+                      "the data that they protect",
+                      'under layers, write backup: {copy: [rsync, "{}", "vault:backups/"]}, or backup: '
+                      "{directory: PATH} for a network file system, or backup: false")
+
+
 RULES: tuple[Callable[[Cluster], Iterable[Problem]], ...] = (
     _undecided, tls_refusals, firewall_refusals, service_refusals, hardware_refusals, hidden_mounts,
-    unsafe_mistakes)
+    unsafe_mistakes, _backups_on_controllers)
 
 
 def refusals(cluster: Cluster) -> tuple[Finding, ...]:

@@ -83,6 +83,11 @@ class Api:
 
 
 @dataclass(frozen=True, slots=True)
+class Backup:
+    names_a_place: bool = False
+
+
+@dataclass(frozen=True, slots=True)
 class Cache:
     memory_mb: int = 0
     connections: int = 0
@@ -200,6 +205,7 @@ class Specs:
             return cast("_Settings", settings)
 
         self.api = of("api", Api())
+        self.backup = of("backup", Backup())
         self.cache = of("cache", Cache())
         self.ceph = of("ceph", Ceph())
         self.compute = of("compute", Compute())

@@ -81,12 +81,6 @@ def _problems(cluster: Cluster, spec: BackupSpec) -> Iterator[tuple[str, str, st
         yield "images is false, but there is no layer images", "remove images", ".images"
 
 
-def has_place(cluster: Cluster) -> bool:
-    """Whether archives can leave the controllers. Only a node can tell what its ``directory`` is on."""
-    spec = _spec(cluster)
-    return bool(copies.holders(cluster) or spec.copy or spec.directory != BackupSpec().directory)
-
-
 def _nodes(site: Site) -> tuple[str, ...]:
     """By default, the controllers that have every dataset: the quorum layers may not run on all."""
     return tuple(dict.fromkeys(_spec(site.cluster).nodes)) or tuple(
@@ -159,7 +153,7 @@ def contribute(site: Site) -> Contribution:
                   for name in nodes}, **held.files},
         services=(Service(TIMER, nodes, (_TIMER_FILE, f"/etc/systemd/system/{UNIT}"),
                           Gate(Fact(TIMER_ACTIVE), 30.0)), *held.services),
-        steps=(first,) if has_place(site.cluster) else (),
+        steps=(first,) if held.services or spec.names_a_place else (),
         probes=(Probe(LAST, dict.fromkeys(nodes, Run(("sh", "-c", _PRINT_LAST, "sh", UNIT, LAST_SUCCESS))),
                       parse_last), active(TIMER_ACTIVE, TIMER, nodes), *held.probes),
         invariants=(

@@ -6,15 +6,18 @@ import re
 from dataclasses import dataclass
 
 from fournines.cluster.changes.impact import REMOVED, Harmless, disruptive
+from fournines.cluster.defaults import Default, has_layer
 from fournines.cluster.notation import Wrong, shown
 
+_DIRECTORY = "/var/backups/fournines"
 _DAY_MINUTES = 24 * 60
 _ENDED = disruptive("no more backups are taken", case=REMOVED)
 
 
 @dataclass(frozen=True, slots=True)
 class BackupSpec:
-    """Scheduled backups. Each controller writes a complete archive, encrypted for the operator's identity.
+    """Scheduled backups, by default in every cluster with a database. Each controller writes a complete
+    archive, signed, and encrypted for the operator's identity.
 
     at: times of day in UTC, such as "02:30". nodes: the controllers that take backups, by default all.
     directory: where they are written. keep: how many archives of each controller are kept, there and on each
@@ -24,10 +27,13 @@ class BackupSpec:
     of the last backup at which verify warns, by default one and a half times the longest interval."""
 
     CHANGES = _ENDED
+    DEFAULTS = (Default(("layers", "backup"),
+                        lambda data: {} if has_layer(data, "database") or has_layer(data, "api") else None,
+                        "the controllers store daily backups, and so do two other nodes"),)
 
     at: Harmless[tuple[str, ...]] = ("02:30",)
     nodes: Harmless[tuple[str, ...]] = ()
-    directory: Harmless[str] = "/var/backups/fournines"
+    directory: Harmless[str] = _DIRECTORY
     keep: Harmless[int] = 7
     images: Harmless[bool] = True
     copy_to: Harmless[tuple[str, ...]] = ()
@@ -57,6 +63,11 @@ class BackupSpec:
         times = sorted(int(each[:2]) * 60 + int(each[3:]) for each in self.at)
         return max(later - earlier for earlier, later in
                    zip(times, (*times[1:], times[0] + _DAY_MINUTES), strict=True))
+
+    @property
+    def names_a_place(self) -> bool:
+        """Besides the cluster's nodes. Only a controller can tell which file system ``directory`` is on."""
+        return bool(self.copy) or self.directory != _DIRECTORY
 
     @property
     def max_age_hours(self) -> float:
