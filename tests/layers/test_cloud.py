@@ -46,7 +46,7 @@ def options(blueprint, node, path):
 
 
 @pytest.mark.parametrize(("old", "new", "message"), [
-    ("  etcd: {}\n", "", "the service cinder needs the layer etcd"),
+    ("etcd: {}", "etcd: false", "the service cinder needs the layer etcd"),
     ("placement, nova", "nova", "the service nova needs the service placement"),
     (" nova,", "", "the layer compute needs the service nova"),
     ("  etcd: {}\n", "  etcd: {}\n  images: {}\n", "would both store Glance's images"),
@@ -56,7 +56,8 @@ def options(blueprint, node, path):
     ("tunnel_network: tunnel", "tunnel_network: management", "take over the network management"),
     ("tunnel_network: tunnel", "tunnel_network: tunel", "there is no such network"),
     (", tunnel: 10.0.53.21", "", "node cmp1 has no address in network tunnel"),
-    ("  compute:\n    hypervisor: qemu ", " ", "has the role compute, which needs layer compute"),
+    ("  compute:\n    hypervisor: qemu ", "  compute: false ",
+     "has the role compute, which needs layer compute"),
     ("roles: [compute]", "roles: [computer]", "compute"),
     ("release: 2026.1", "release: zed", "layer ovn is not supported on release zed"),
 ])

@@ -64,7 +64,8 @@ def merged(whole, part, key=""):
 WHOLE_FILES = [load(path.read_text()) for path in (
     *sorted(Path(__file__).with_name("whole_files").glob("*.yaml")),
     *(ROOT / "examples" / f"{name}.yaml" for name in (
-        "three-controllers", "cloud", "guide-two-node", "three-node-active-passive-zed")))]
+        "three-controllers", "cloud", "guide-two-node", "three-node-active-passive-zed",
+        "three-node-shared-disk")))]
 
 
 def problems(file, data):

@@ -47,7 +47,8 @@ def loads(file: Path, world: World, monkeypatch: pytest.MonkeyPatch) -> list[str
                             steps=(reload.step(site),), probes=(reload.probe(),))
 
     def layer(name, exchange=lambda *_: Exchange(), contribute=lambda _: Contribution()):
-        spec = ApiSpec if name == "api" else make_dataclass(name, (), frozen=True, namespace=READ_BY_RULES)
+        spec = make_dataclass(name, (), bases=(ApiSpec,) if name == "api" else (), frozen=True,
+                              namespace={**READ_BY_RULES, "DEFAULTS": ()})
         return Layer(name, spec, (), exchange, contribute)
 
     layers = (layer("host"), layer("api"), STORE, FRONT,
@@ -55,7 +56,7 @@ def loads(file: Path, world: World, monkeypatch: pytest.MonkeyPatch) -> list[str
                     certificates))
     monkeypatch.setattr("fournines.layers.LAYERS", layers)
     monkeypatch.setattr("fournines.layers.SPECS", {layer.name: layer.spec for layer in layers})
-    file.write_text(file.read_text() + "  host: {}\n  api: {}\n  loadbalancer: {}\n"
+    file.write_text(file.read_text() + "  host: {}\n  api: {services: [keystone]}\n  loadbalancer: {}\n"
                     "tls: {internal: {certificate: cloud.pem, key: cloud.key, ca: root.pem}}\n")
     loaded = []
     for name, node in world.nodes.items():

@@ -14,7 +14,7 @@ INTERNAL = "internal: 10.1.0.100", "internal: {address: 10.1.0.100, fqdn: api.ex
 NODE = "name: ctl1,", "name: ctl1.dc1.example.org,"
 
 
-@pytest.mark.parametrize("more", ["", "tls: {}"])
+@pytest.mark.parametrize("more", ["tls: false", "tls: {}"])
 def test_every_api_url_has_the_internal_name(site, more):
     blueprint, files = site.blueprint(more, INTERNAL), site.files(more, INTERNAL)
     requests = " ".join(str(getattr(request, "stdin", "")) for step in blueprint.steps
@@ -48,7 +48,7 @@ def test_the_kernel_may_have_either_name(site, name, holds):
     ((("name: ctl2,", "name: ctl1.dc2.example.org,"),), "two nodes are named ctl1"),
     ((("name: ctl2,", "name: ctl2.Example.org,"),), "not a fully qualified DNS name"),
     ((INTERNAL, ("name: ctl2,", "name: api.example.org,")), "also the name of node api"),
-    ((INTERNAL, ("  host: {}\n", "")), "needs layer host"),
+    ((INTERNAL, ("host: {}", "host: false")), "needs layer host"),
 ])
 def test_refusals(site, changes, problem):
     assert problem in site.refusal("", *changes).summary

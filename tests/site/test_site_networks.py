@@ -56,7 +56,7 @@ def test_every_list_of_allowed_sources_has_the_routed_subnet(site):
     ((*ROUTED, ("[10.1.2.0/25]", "[10.1.2.0]")), "without a prefix length"),
     ((("gateway: 203.0.113.1}", "routed: [10.9.0.0/24]}"),), "floating IPs, which need one subnet"),
     ((("10.1.0.0/24}", "10.1.0.0/24, interface: 'a b'}"),), "not the name of an interface"),
-    ((("10.1.0.0/24}", "10.1.0.0/24, interface: a}"), ("  host: {}\n", "")), "needs layer host"),
+    ((("10.1.0.0/24}", "10.1.0.0/24, interface: a}"), ("host: {}", "host: false")), "needs layer host"),
     ((("name: cmp2,", "name: cmp2, interfaces: {external: a},"),), "cmp2 is not in a network external"),
     ((providers("{tunnel: {interface: a}}"),), "both a network and a provider network"),
     ((providers("{int: {interface: a}}"),), 'provider network "int"'),
@@ -76,7 +76,7 @@ def test_a_lab_refuses_what_it_cannot_build(site):
 
 
 def test_no_service_starts_before_the_check(site):
-    blueprint = site.blueprint("", *NAMED)
+    blueprint = site.blueprint("", *NAMED, ("layers:", "layers:\n  firewall: false"))
     behind = {"host: check the interfaces and routes"}
     for step in blueprint.steps:
         behind |= {step.name} if behind & set(step.needs) else set()

@@ -22,36 +22,14 @@ from fournines.blueprint.requests import Failed, RemoveFile, Unit
 from fournines.cluster.file import version_of
 from fournines.cluster.timers import derive
 from fournines.engine.observe import consulted_by
-from fournines.lab.paths import Paths
 from fournines.layers import LAYERS, SPECS, firewall
 from fournines.layers.host import apt
 from fournines.nodes.fake import FakeFile, FakeNode
 from layers.test_departure import blueprint_of, site_of
 from modelled_cluster import Machines, modelled
+from modelled_example import EXAMPLE, OS_RELEASE, apply, connect, plan, said
 
-EXAMPLE = Path(__file__).parents[3] / "examples" / "three-controllers.yaml"
 OLD, NEW = "192.168.42.101", "192.168.42.102"
-OS_RELEASE = FakeFile(b'ID=debian\nVERSION_ID="13"\n')
-
-
-def connect(patch: pytest.MonkeyPatch, machines: Machines) -> None:
-    folder = machines.file.parent
-    patch.setattr("fournines.nodes.pipe.PipeNode", lambda transport: machines.nodes[transport.name])
-    patch.setattr("fournines.layers.LAYERS", tuple(map(modelled, LAYERS)))
-    patch.setattr("fournines.api.context.Paths", lambda: Paths(labs=folder / "labs"))
-    patch.setenv("HOME", str(folder))
-    patch.delenv("FOURNINES_IDENTITY", raising=False)
-    patch.chdir(folder)
-    for name in machines.nodes:
-        machines.node(name)
-
-
-def apply(*flags: str) -> int:
-    return run("apply", "--no-preflight", *flags)
-
-
-def plan(*flags: str) -> int:
-    return run("plan", "--no-preflight", *flags)
 
 
 @pytest.fixture(scope="module")
@@ -77,10 +55,6 @@ def machines(deployed, monkeypatch: pytest.MonkeyPatch) -> Machines:
                                  for name, node in made.nodes.items()}, set(made.done))
     connect(monkeypatch, fresh)
     return fresh
-
-
-def said(capsys) -> str:
-    return " ".join("".join(capsys.readouterr()).split())
 
 
 def edits() -> Iterator[tuple[tuple[str, ...], object]]:

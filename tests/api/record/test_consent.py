@@ -8,7 +8,6 @@ from types import SimpleNamespace
 
 import pytest
 
-from api.record.test_changes import EXAMPLE, OS_RELEASE, apply, connect, plan, said
 from cli.test_apply import run
 from fournines import api
 from fournines.api.operations.backup.unpacking import unpack, unpacked_for_preview
@@ -16,6 +15,7 @@ from fournines.errors import ClusterFileError
 from fournines.layers import firewall
 from fournines.nodes.fake import FakeNode
 from modelled_cluster import Machines
+from modelled_example import EXAMPLE, OS_RELEASE, apply, connect, plan, said
 from opt_outs import keep_as_it_is, make_older
 from tls_cluster import plain_text
 

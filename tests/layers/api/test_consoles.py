@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from fournines.cluster.rules.refusals import refusals
 from fournines.drills.catalog import DRILLS
 from fournines.drills.run.preflight import why_not_of
 from fournines.errors import ClusterFileError
@@ -47,9 +48,9 @@ def test_a_wrong_list_is_refused(tmp_path, consoles):
     assert "novnc" in refused.value.findings[0].remedy
 
 
-def test_spice_without_the_firewall_gets_a_warning(tmp_path):
-    def warns(*changes):
-        return "SPICE has no authentication" in str(with_consoles(tmp_path, "spice", *changes).warnings)
+def test_spice_without_the_firewall_is_refused(tmp_path):
+    def is_refused(*changes):
+        return "SPICE has no auth" in str(refusals(with_consoles(tmp_path, "spice", *changes).cluster))
 
-    assert warns(("  firewall: {backend_clients: [192.168.52.254]}", "  firewall: false"))
-    assert not warns()
+    assert is_refused(("  firewall: {backend_clients: [192.168.52.254]}", "  firewall: false"))
+    assert not is_refused()

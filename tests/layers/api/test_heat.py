@@ -51,7 +51,7 @@ def test_any_engine_can_decrypt_and_use_what_another_stored(blueprint):
 
 def test_it_is_refused_without_a_broker(tmp_path):
     with pytest.raises(ClusterFileError) as refused:
-        cloud(tmp_path, "heat", ("  messaging: {}\n", "")).blueprint_with_placeholders()
+        cloud(tmp_path, "heat", ("messaging: {}", "messaging: false")).blueprint_with_placeholders()
     assert "the service heat needs the layer messaging" in [each.summary for each in refused.value.findings]
 
 

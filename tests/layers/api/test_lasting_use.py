@@ -82,8 +82,7 @@ def test_cinder_s_ids_are_compared(other, holds):
 
 
 @pytest.mark.parametrize(("line", "warning"), [
-    ("availability_zones: rack", "has one compute"), ("availability_zones: rack", "has one gateway"),
-    ("volume_backends: {own: {driver: cinder.volume.drivers.lvm.LVMVolumeDriver}}", "the LVM driver")])
+    ("availability_zones: rack", "has one compute"), ("availability_zones: rack", "has one gateway")])
 def test_check_warns_about_what_cannot_move(tmp_path, line, warning):
     assert any(warning in finding.summary for finding in everything(tmp_path, line).warnings)
 

@@ -92,7 +92,7 @@ def test_scratch_space_is_bounded_and_survives_a_restart(tmp_path, medium):
 
 
 def test_without_scratch_verify_warns_about_conversions_beside_the_database(tmp_path):
-    blueprint = everything(tmp_path).blueprint_with_placeholders()
+    blueprint = everything(tmp_path, "scratch: false").blueprint_with_placeholders()
     (invariant,) = (invariant for invariant in blueprint.invariants if "conversions" in invariant.name)
     (probe,) = (probe for probe in blueprint.probes if probe.name == scratch_room.IS_APART)
     for device, holds in ((1, False), (2, True)):

@@ -7,7 +7,7 @@ import json
 import pytest
 
 from fournines.api.context import open_cluster
-from fournines.cluster.rules.services import incomplete_services
+from fournines.cluster.rules.services import service_refusals
 from fournines.engine import graph
 from fournines.errors import ClusterFileError
 
@@ -148,13 +148,13 @@ def test_what_cannot_work_is_refused_with_a_remedy(opened, lines, changes, words
     assert words in " ".join(f"{each} {each.remedy}" for each in refused.value.findings)
 
 
-def test_check_warns_of_plain_ldap(opened):
+def test_check_refuses_plain_ldap(opened):
     cluster = opened(f"ldap_domains: {{a: {{{DIRECTORY.replace('ldaps', 'ldap')}}}}}").cluster
-    assert [each.path[-1] for each in incomplete_services(cluster)] == ["urls"]
+    assert [each.path[-1] for each in service_refusals(cluster)] == ["urls"]
 
 
-def test_check_warns_that_recovery_loses_local_disks(tmp_path):
+def test_check_refuses_recovery_with_local_disks(tmp_path):
     text = EXAMPLE.with_name("everything.yaml").read_text()
     (tmp_path / "cloud.yaml").write_text(text.replace("{consoles", "{disks: local, consoles"))
     cluster = open_cluster(tmp_path / "cloud.yaml").cluster
-    assert [each.path[-1] for each in incomplete_services(cluster)] == ["disks"]
+    assert [each.path[-1] for each in service_refusals(cluster)] == ["disks"]

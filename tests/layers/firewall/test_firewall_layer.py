@@ -22,7 +22,7 @@ EXAMPLES = Path(__file__).parents[3] / "examples"
 
 def opened(folder: Path, firewall: str | None, example: str = "three-controllers", tls: str = "") -> Opened:
     text = re.sub(r"(?m)^tls:.*\n", "", (EXAMPLES / f"{example}.yaml").read_text())
-    (folder / "cluster.yaml").write_text(f"{with_firewall(text, firewall)}{tls}\n")
+    (folder / "cluster.yaml").write_text(f"{with_firewall(text, firewall)}{tls or 'tls: false'}\n")
     return open_cluster(folder / "cluster.yaml")
 
 
@@ -41,13 +41,11 @@ def test_a_wrong_or_unused_list_is_refused(tmp_path: Path, firewall: str, said: 
 
 
 @pytest.mark.parametrize(("firewall", "is_closed"), [(None, False), ("{}", True)])
-def test_only_a_file_with_the_layer_changes_and_the_others_are_warned(tmp_path: Path, firewall: str | None,
-                                                                      is_closed: bool) -> None:
+def test_only_a_file_with_the_layer_changes(tmp_path: Path, firewall: str | None, is_closed: bool) -> None:
     cluster = opened(tmp_path, firewall)
     files = {item.path: item.content for item in cluster.blueprint_with_placeholders().files["ctl1"]}
     assert ("/etc/fournines/firewall.nft" in files) is is_closed
     assert (b"memcache_security_strategy = ENCRYPT" in files["/etc/glance/glance-api.conf"]) is is_closed
-    assert any("add firewall" in each.remedy for each in cluster.warnings) is not is_closed
 
 
 def test_every_service_starts_after_the_table_is_current(tmp_path: Path) -> None:

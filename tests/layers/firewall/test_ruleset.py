@@ -31,6 +31,7 @@ networks:
   management: {cidr: 192.168.52.0/24}
   public: {cidr: 198.51.100.0/24}
 vips: {internal: 192.168.52.101, public: 198.51.100.10}
+tls: false
 nodes:
   - {name: ctl1, management: 192.168.52.11, public: 198.51.100.11, reach: {port: 49160}}
   - {name: ctl2, management: 192.168.52.12, public: 198.51.100.12}

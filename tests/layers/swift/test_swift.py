@@ -14,7 +14,7 @@ from fournines.api.context import open_cluster
 from fournines.audit.spof.model import model_of
 from fournines.blueprint.snapshot import Absent, Gone, Snapshot
 from fournines.cluster import timers
-from fournines.cluster.rules import advice
+from fournines.cluster.rules.refusals import refusals
 from fournines.engine import graph
 from fournines.errors import ClusterFileError
 from fournines.lab.image.recipe import on_demand_packages
@@ -96,7 +96,7 @@ def seen(rings, *, handoffs=0, devices=FILLED, gone=(), **own):
     ({DEVICES: f"{DEVICES}, node_devices: {{sto1: []}}"}, "sto1 has no device"),
     ({"  host: {}": f"  host: {{}}\n  ceph: {{{DEVICES}}}"}, "/dev/sdb of ctl1 is a device of both"),
     ({"keystone, swift": "keystone"}, "needs the service swift"),
-    ({"  cache: {}\n": ""}, "swift needs the layer cache"),
+    ({"cache: {}": "cache: false"}, "swift needs the layer cache"),
     ({"2025.1": "zed"}, "layer swift is not supported on release zed"),
     ({"layers:": "config: {swift: {DEFAULT: {workers: 4}}}\nlayers:"}, "does not use oslo.config"),
     ({"layers:": "policies: {swift: swift.yaml}\nlayers:"}, "does not use oslo.policy"),
@@ -112,12 +112,12 @@ def test_storage_nodes_may_serve_swift_beside_an_external_ceph(opened):
     assert "swift-object" in opened(external).blueprint_with_placeholders().packages["sto1"]
 
 
-def test_only_a_cluster_without_the_firewall_gets_a_warning(opened):
-    def warns(changes):
-        return any("no authentication" in each.summary for each in advice(opened(changes).cluster))
+def test_only_a_cluster_without_the_firewall_is_refused(opened):
+    def is_refused(changes):
+        return any("no authentication" in each.summary for each in refusals(opened(changes).cluster))
 
-    assert warns({"  firewall: {}\n": ""})
-    assert not warns({})
+    assert is_refused({"firewall: {}": "firewall: false"})
+    assert not is_refused({})
 
 
 def test_racks_are_zones_only_if_three_of_them_hold_data(opened):
