@@ -13,9 +13,10 @@ from fournines.blueprint.ports import LOOPBACK, Port, Source
 from fournines.cluster import file
 from fournines.cluster.timers import derive
 from fournines.cluster.tls.settings import Stage, Tls
-from fournines.cluster.topology import ROLES, Cluster, Network, Node, Vip
+from fournines.cluster.topology import CONTROLLER, ROLES, Cluster, Network, Node, Vip
 from fournines.engine.compile import chosen, exchange
 from fournines.layers import LAYERS, SPECS
+from fournines.layers.backup.spec import BackupSpec
 
 # A layer is described as the first of these has it, membership with an arbitrator. Together they have every
 # layer.
@@ -58,6 +59,7 @@ def _cluster(example: str) -> Cluster:
     nodes = (*(replace(node, roles=node.roles[:1]) for node in cluster.nodes),
              *(replace(first, name=f"{role}{number}", roles=(role,))
                for role in ("storage", "gateway") for number in range(3)))
+    layers["backup"] = BackupSpec(copy_to=tuple(node.name for node in nodes if not node.has(CONTROLLER)))
     replication = Network("replication", cluster.networks["management"].cidr)
     return replace(cluster, layers=layers, nodes=nodes, tls=Tls(Stage.REQUIRE, Stage.REQUIRE),
                    networks={**cluster.networks, replication.name: replication})
