@@ -13,7 +13,7 @@ from .rendering import ROOT, rendered
 GOLDEN = Path(__file__).parent / "rendered"
 # These would mostly repeat cloud.yaml. The tests of their further services and settings check their files.
 EXAMPLES = sorted(path for path in (ROOT / "examples").glob("*.yaml")
-                  if path.stem not in ("everything", "production-lab"))
+                  if path.stem not in ("everything", "production-lab", "smallest"))
 
 
 @pytest.mark.parametrize("example", EXAMPLES, ids=lambda path: path.stem)

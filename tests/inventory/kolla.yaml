@@ -102,6 +102,7 @@ layers:
     standard_flavors: true
     quotas: {}                      # limits for each project's images and other records
     scratch: {}                     # bounded room for staged and converted images
+    keep_deleted_days: 90           # then deleted resources' rows are purged
     volume_backups: {}              # in Ceph's pool backups
   compute:                          # nova-compute with libvirt
     disks: local

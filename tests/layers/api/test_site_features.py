@@ -15,7 +15,7 @@ from .optional import EXAMPLE, content, options
 
 CINDER, NOVA = "/etc/cinder/cinder.conf", "/etc/nova/nova-compute.conf"
 BACKUPS = "    volume_backups: {}          # cinder-backup, into Ceph\n"
-CEPH = "  ceph:\n    file_size: 10GiB            # lab; real hosts name disks, as devices: [/dev/sdb]\n"
+CEPH = "  ceph:\n    file_size: 10GiB            # lab; real hosts write devices: [/dev/sdb]\n"
 LOCAL_DISKS = ("    hypervisor: qemu", "    disks: local\n    hypervisor: qemu")
 NO_CEPH = ((CEPH, "  images: {}\n"), ("controller, storage,", "controller,"))
 PROVIDER = "openid_connect: {issuer: 'https://login.example.org', client_id: cloud}"
