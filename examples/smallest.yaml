@@ -1,7 +1,8 @@
 # The smallest cloud. TLS, the firewall, quotas and the layers that its services need are defaults.
 cluster: small
 release: 2026.1
-recovery: {recover_within: 30s}
+recovery:
+  recover_within: 30s
 networks:
   management: {cidr: 10.0.1.0/24}
   tunnel: {cidr: 10.0.2.0/24}

@@ -428,7 +428,7 @@ def file_model(specs: Mapping[str, type]) -> type[ClusterFile]:
 def _models(specs: tuple[tuple[str, type], ...]) -> tuple[type[Layers], type[ClusterFile]]:
     implied = {default.keys for default in defaults_of(dict(specs))}
     settings: dict[str, Any] = {
-        name: (Annotated[OrFalse[spec] if ("layers", name) in implied else spec | None,  # type: ignore[misc]
+        name: (Annotated[OrFalse[spec] if ("layers", name) in implied else spec | None,  # type: ignore[misc, valid-type]
                          getattr(spec, "CHANGES", ())],
                Field(default=None, description=_summary(spec))) for name, spec in specs}
     layers = create_model("Layers", __base__=Layers, __doc__=Layers.__doc__, **settings)
