@@ -4,7 +4,7 @@
 cluster: production-lab
 release: 2026.1
 recovery:
-  recover_within: 2m            # lab: emulated machines are slow
+  recover_within: 2m            # lab; real hosts write recover_within: 30s
 networks:
   management: {cidr: 192.168.62.0/24}
   tunnel:     {cidr: 10.0.63.0/24, interface: bond0.20}
@@ -22,6 +22,7 @@ nodes:
      interfaces: {management: bond0.10}}
 layers:
   host: {}
+  backup: false                 # lab
   firewall: {backend_clients: [192.168.62.254]}   # lab: the drills' SQL and AMQP clients
   database: {}
   messaging: {}
@@ -38,5 +39,7 @@ layers:
       physnet2: {interface: eno3, vlans: 100-199}
   api:
     services: [keystone, glance, placement, nova, neutron, cinder]
+    quotas: false               # lab
+    scratch: false              # lab
     workers: 1                  # lab
   compute: {}

@@ -29,11 +29,12 @@ nodes:
 layers:
   host: {}
   firewall: {backend_clients: [192.168.42.254]}
+  backup: false
   database: {}
   cache: {}
   loadbalancer: {}
   swift: {plain_directory: true, part_power: 6, min_part_hours: 0, weights: {sto1: 0}}
-  api: {services: [keystone, swift], workers: 1}
+  api: {services: [keystone, swift], workers: 1, quotas: false}
 """
 NODES = ("ctl1", "ctl2", "ctl3", "sto1")
 

@@ -127,12 +127,13 @@ async def pending(opened: Opened, store: SecretStore, nodes: Mapping[str, Node])
         return Changes(release)
     content = opened.file.read_bytes()
     others = [each for each in (record.completed, *record.begun) if each != content]
-    now = version_of(content, layers.SPECS) if others else None
+    edition = store.contents.edition
+    now = version_of(content, layers.SPECS, edition) if others else None
     found: dict[tuple[str, object], Change] = {}
     former = []
     for each in others:
-        if now and (was := version_of(each, layers.SPECS)):
-            former.append(was.cluster)
+        if now and (was := version_of(each, layers.SPECS, edition)):
+            former.append(opened.substitute(was.cluster) if opened.substitute else was.cluster)
             for change in compare(was, now):
                 if each is record.completed or not change.is_refused:
                     found.setdefault((change.key, change.impact), change)

@@ -69,10 +69,21 @@ def _reset(context: Context) -> Work:
                              else life.restore)
 
 
-def _repeating(site: Site, blueprint: Blueprint) -> Blueprint:
-    repeated = {name for each in _entries(site).values() for name in each.repeated}
+def _last(site: Site) -> set[str]:
+    return {name for each in _entries(site).values() for name in each.last}
+
+
+def _starting(site: Site, blueprint: Blueprint) -> Blueprint:
+    """The apply that follows the load."""
+    repeated, last = {name for each in _entries(site).values() for name in each.repeated}, _last(site)
     return replace(blueprint, steps=tuple(replace(step, unless=None) if step.name in repeated else step
-                                          for step in blueprint.steps))
+                                          for step in blueprint.steps if step.name not in last))
+
+
+def _afterwards(context: Context) -> list[Stage]:
+    last = _last(context.site)
+    return [Steps(step.name, Work((replace(step, needs=()),)))
+            for step in context.blueprint.steps if step.name in last]
 
 
 @dataclass(slots=True)
@@ -93,7 +104,9 @@ class _Restore:
         self.progress = await refusals.progress_or_blank(context, self.archive)
         context.result.update(self.archive.summary())
         has_instances = "compute" in context.site.cluster.layers and "nova" in header.services
-        self.instances = Instances(self.progress.phase is Phase.FINISHED, self.progress.unchecked)
+        rebuilds_ceph = context.site.cluster.has_own_ceph and not self.empty_ceph
+        self.instances = Instances(self.progress.phase is Phase.FINISHED, self.progress.unchecked,
+                                   lost_sessions=has_instances and rebuilds_ceph)
         if self.progress.phase is Phase.FINISHED:
             context.notice("this backup has already been restored on these nodes")
             return self._late_computes(context) if self.progress.unchecked else []
@@ -104,14 +117,15 @@ class _Restore:
                    ] if self.progress.phase is Phase.LOADING else []
         upgrade = "" if header.release == context.site.release.name else (
             f"migrate the schemas from {header.release} to {context.site.release.name}, and ")
-        last = context.of_layers({layer: each.after for layer, each in _entries(context.site).items()
-                                  if each.after})
+        after = context.of_layers({layer: each.after for layer, each in _entries(context.site).items()
+                                   if each.after})
         return [*loading, Local("record that all data are loaded", partial(self._enter, Phase.LOADED)),
-                Apply(f"{upgrade}start the services", adapt=partial(_repeating, context.site)),
-                *([Steps("load what needs the running services", last)] if last.steps else []),
+                Apply(f"{upgrade}start the services", adapt=partial(_starting, context.site)),
+                *([Steps("load what needs the running services", after)] if after.steps else []),
                 *(self.instances.after_nova() if has_instances else ()),
                 *(data_migrations(context) if upgrade else ()),
-                Local("record the restore as finished", partial(self._enter, Phase.FINISHED))]
+                Local("record the restore as finished", partial(self._enter, Phase.FINISHED)),
+                *_afterwards(context), *self.instances.at_the_end()]
 
     def _late_computes(self, context: Context) -> list[Stage]:
         """What an earlier run could not do, because these computes did not answer."""
@@ -121,7 +135,8 @@ class _Restore:
         return [Steps(f"prepare {name_list(late)} for the restored controllers", replace(work, steps=steps),
                       batched=True),
                 *self.instances.before_nova(), Apply(), *self.instances.after_nova(),
-                Local("record the computes that were compared", partial(self._enter, Phase.FINISHED))]
+                Local("record the computes that were compared", partial(self._enter, Phase.FINISHED)),
+                *self.instances.at_the_end()]
 
     async def _loading(self, context: Context, datasets: Sequence[Dataset]) -> list[Stage]:
         site = context.site
