@@ -1,6 +1,6 @@
 # The smallest cloud. TLS, the firewall, quotas and the layers that its services need are defaults.
 cluster: small
-release: 2026.1
+release: 2026.2
 recovery:
   recover_within: 30s
 networks:
