@@ -7,6 +7,7 @@ import pytest
 from fournines.layers.api.tenant_work.facts import NothingStuck
 from lab.cloud_work.owner import owner_of_project
 from lab.cloud_work.tenant import member, sql
+from lab.conftest import eventually
 from lab.controlplane import ControlPlane
 
 pytestmark = pytest.mark.on_lab("cloud")
@@ -48,6 +49,8 @@ def test_stuck_resources_are_named_and_repaired(plane: ControlPlane) -> None:
 def test_a_server_whose_request_to_unshelve_was_lost_can_be_unshelved_again(plane: ControlPlane) -> None:
     with owner_of_project(plane) as owner:
         server = owner.shelved_server(*owner.volumes(1))
+        unplaced = f"SELECT 1 FROM nova.instances WHERE uuid = '{server}' AND host IS NULL"
+        eventually(lambda: sql(plane, unplaced), "Nova has written the last change of the shelving")
         sql(plane, "UPDATE nova.instances SET task_state = 'unshelving', "
                    f"updated_at = UTC_TIMESTAMP() - INTERVAL 1 HOUR WHERE uuid = '{server}'")
 

@@ -28,7 +28,8 @@ HAS_JOB = "has a job"
 JOB_FRAME = re.compile(r"(?m)^\S*/(oslo_messaging/rpc/server|(cinder|nova)/(\w+/)?manager)\.py:\d+ in ")
 LAST_SECTION = re.compile(r"(?m)^==== +Configuration +====$")
 HELPERS = (b"privsep-helper", b"multiprocessing.resource_tracker")   # they only act for a thread that waits
-ATTEMPTS, REPORT_S = 3, 20.0
+ATTEMPTS, REPORT_S = 4, 20.0
+PAUSE_S = 2.0   # between two reports, because a periodic task looks like a job
 
 
 def processes(unit: str) -> Iterator[Path]:
@@ -73,7 +74,8 @@ def why_not_idle(process: Path, folder: Path) -> str:
         return ""
     if not folder.is_dir() or not catches_signal(process):
         return "cannot report its jobs"
-    for _ in range(ATTEMPTS):
+    for attempt in range(ATTEMPTS):
+        time.sleep(PAUSE_S if attempt else 0)
         text = report(process, folder)
         if not text:
             return "does not report its jobs"
