@@ -57,6 +57,7 @@ layers:
     resources:
       - {name: mysql, minor: 0, port: 7700, disk: /dev/vg/a, mount: /var/lib/mysql}
       - {name: more, minor: 1, port: 7701, disk: /dev/vg/b, mount: /srv/more}
+  backup: false
 """
 
 

@@ -151,7 +151,8 @@ def test_certificates_stay_until_their_names_change(tmp_path: Path) -> None:
     assert "198.51.100.10" not in names_in(first["tls.node.ctl1"])
 
     file.write_text(file.read_text().replace("10.0.53.21", "10.0.53.31"))
-    assert {name for name, value in secrets_of(file).items() if value != first[name]} == {"tls.node.cmp1"}
+    changed = {name for name, value in secrets_of(file).items() if value != first[name]}
+    assert changed == {"tls.node.cmp1", "backup.operator-files"}
 
 
 def test_openssl_accepts_them_in_strict_mode(tmp_path: Path) -> None:

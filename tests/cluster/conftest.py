@@ -11,6 +11,7 @@ import pytest
 
 from fournines.cluster.defaults import Default
 from fournines.cluster.notation import Wrong
+from fournines.layers.backup.spec import BackupSpec
 
 EXAMPLES = Path(__file__).parents[2] / "examples"
 
@@ -138,7 +139,7 @@ def specs() -> Mapping[str, type]:
     return {"host": NoSettings, "database": DatabaseSettings, "membership": MembershipSettings,
             "storage": StorageSettings, "san": SanSettings, "messaging": MessagingSettings,
             "cache": NoSettings, "images": NoSettings, "loadbalancer": NoSettings, "api": ApiSettings,
-            "network": NoSettings, "firewall": FirewallSettings}
+            "network": NoSettings, "firewall": FirewallSettings, "backup": BackupSpec}
 
 
 @pytest.fixture(scope="session")

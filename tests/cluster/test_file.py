@@ -80,7 +80,7 @@ def test_the_example_is_a_cluster(three_controllers: Path, specs: Mapping[str, t
 
 
 def test_layers_become_their_spec_classes(everything: Cluster, specs: Mapping[str, type]) -> None:
-    assert list(everything.layers) == ["host", "database", "loadbalancer", "api"]
+    assert list(everything.layers) == ["host", "database", "loadbalancer", "api", "backup"]
     assert everything.layers["database"] == specs["database"](buffer_pool_mib=128)
     assert everything.layers["api"] == specs["api"](services=("glance",))
     assert everything.spec(specs["database"]) is everything.layers["database"]

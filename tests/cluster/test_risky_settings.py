@@ -17,7 +17,7 @@ recovery: {recover_within: 60s}
 networks: {management: {cidr: 10.7.0.0/24}}
 vips: {internal: 10.7.0.50}
 nodes: [{name: n1, management: 10.7.0.1}, {name: n2, management: 10.7.0.2}, {name: n3, management: 10.7.0.3}]
-layers: {%s}
+layers: {backup: false, %s}
 %s"""
 FENCING = "layers.membership.fencing[0]"
 

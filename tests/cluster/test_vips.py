@@ -33,6 +33,7 @@ NAMED = "{public: {address: 203.0.113.9, fqdn: cloud.example.org}, internal: 10.
 @pytest.fixture
 def loaded(tmp_path):
     def read(vips, release="epoxy", layers=BALANCED):
+        layers = layers.replace("{", "{backup: false, ", 1)
         (tmp_path / "c.yaml").write_text(FILE.format(vips=vips, release=release, layers=layers))
         return load(tmp_path / "c.yaml", SPECS)
 
