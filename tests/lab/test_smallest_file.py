@@ -7,6 +7,7 @@ from collections.abc import Iterator
 import pytest
 
 from fournines.layers.api.services import scratch
+from fournines.layers.backup import copies
 from lab.cloud import create_instance, in_guest, openstack
 from lab.conftest import on
 from lab.controlplane import DEPLOY_TIMEOUT_S, ControlPlane, removed_afterwards
@@ -33,6 +34,8 @@ def test_the_cloud_has_the_defaults(plane: ControlPlane) -> None:
         assert "fournines" in on(plane.lab, machine.name, "nft", "list", "tables").split()
     for service in ("glance", "cinder"):
         on(plane.lab, "ctl1", "mountpoint", f"{scratch.HOME}/{service}")
+    for holder in ("cmp1", "cmp2"):
+        assert ".tar.age" in on(plane.lab, holder, "ls", copies.DIRECTORY)
     plane.assert_no_plan()
 
 
@@ -41,3 +44,10 @@ def test_an_instance_boots_and_writes_to_its_volume(plane: ControlPlane) -> None
     in_guest(plane, address, f"test -b /dev/vdb && echo {MARK} | sudo dd of=/dev/vdb conv=fsync")
     assert in_guest(plane, address, "sudo head -n 1 /dev/vdb") == MARK
     plane.wait_healthy()
+
+
+def test_an_idle_nova_compute_stops_without_its_timeout(plane: ControlPlane) -> None:
+    on(plane.lab, "cmp1", "systemctl", "restart", "nova-compute")
+    log = on(plane.lab, "cmp1", "journalctl", "--identifier=nova-compute", "--output=cat")
+    assert "manager graceful shutdown finished" in log
+    assert "did not complete within" not in log

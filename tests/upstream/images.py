@@ -24,8 +24,9 @@ from fournines.layers.api.services import SERVICES, masakari, neutron
 from upstream.sandbox import PASSWORD, started
 
 LOCKED = {each.release.name: each for each in PLATFORMS if each.release.environment}
-_PACKAGES = ("mariadb-server", "ovn-central", "python3", "python3-certifi", "python3-ldap", "python3-libvirt",
-             "python3-openvswitch", "python3-pymysql", "python3-simplegeneric", "uwsgi-plugin-python3")
+_PACKAGES = ("mariadb-server", "ovn-central", "python3", "python3-certifi", "python3-jsonpath-rw",
+             "python3-ldap", "python3-libvirt", "python3-openvswitch", "python3-pymysql",
+             "python3-simplegeneric", "uwsgi-plugin-python3")
 _PARTS = ("aodh", "barbican", "ceilometer", "cinder", "designate", "glance", "heat", "keystone", "masakari",
           "neutron", "nova", "octavia", "placement", "swift-proxy")
 _SERVICES = tuple(service for service in SERVICES if service.name in _PARTS and service.databases)

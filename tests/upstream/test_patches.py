@@ -18,10 +18,9 @@ config.parse_args(["nova-compute"], configure_db=False, init_rpc=False)
 connection = host.Host("test:///default")
 connection.initialize()
 connection.cleanup()
-stop = threading.Thread(target=thread_pool_factory.shutdown_all_executors)
-stop.start()
-stop.join(5)
-print("waits" if stop.is_alive() else "works", flush=True)
+stopped = threading.Event()
+threading.Thread(target=lambda: (thread_pool_factory.shutdown_all_executors(), stopped.set())).start()
+print("works" if stopped.wait(5) else "waits", flush=True)
 os._exit(0)
 """
 CEILOMETER = """
