@@ -66,7 +66,8 @@ def test_a_restore_killed_halfway_brings_users_and_images_back(plane: ControlPla
     refused = plane.run("restore", archive, "--yes")
     assert (refused.code, "these hold data" in refused.err) == (1, True)
 
-    succeed(plane, "lab", "reinstall", *CONTROLLERS)
+    succeed(plane, "lab", "reinstall", *CONTROLLERS, *HOLDERS)
+    assert plane.run("restore", archive, "--dry-run").code == 2
     kill_once(plane.start("restore", archive, "--yes", "--json"),
               lambda event: str(event.get("title")).startswith("load the image files"))
     assert "has not finished loading" in plane.run("apply").err
@@ -110,6 +111,9 @@ def test_the_identity_and_the_surviving_nodes_are_enough_for_a_restore(plane: Co
     fetched = plane.run("fetch-backup", "--from", "far1", "--from", "far2", "--ssh-config", ssh_config)
     assert fetched.out.strip() == newest, fetched.err
     assert json.loads(plane.run("restore", newest, "--check", "--json").out)["signed"] is True
+    refused = plane.run("restore", newest, plane.file, "--yes")
+    assert (refused.code, "needs blank arbitrators" in refused.err) == (1, True), refused.err
+    succeed(plane, "lab", "reinstall", *HOLDERS)   # they are arbitrators, with the lost cluster's state
     succeed(plane, "restore", newest, plane.file, "--yes")
 
     assert plane.file.read_text() == text

@@ -76,6 +76,7 @@ def users(plane):
 
 
 def assert_apply_keeps_the_data(plane):
+    keep_as_it_is(plane.file)
     content = os.urandom(1 << 20)
     image, signed = new_image(plane, VIP)
     api_request(plane, VIP, 9292, "PUT", f"{image}/file", content,
@@ -86,7 +87,6 @@ def assert_apply_keeps_the_data(plane):
         connection.commit()
     use_queue(plane, "ctl1", "from before")
 
-    keep_as_it_is(plane.file)
     applied = plane.run("apply", plane.file)
 
     assert applied.code == 0, applied.out + applied.err

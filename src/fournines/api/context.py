@@ -125,6 +125,11 @@ class Opened:
         return {**values, **({} if state is None else {rotation.SECRET: state}),
                 **self._for_scheduled_backups(store, needs)}
 
+    @property
+    def secrets_place(self) -> Path:
+        """Where the store belongs, from the file's directory. A preview may use a copy elsewhere."""
+        return state_of(self.file, self.cluster.name).relative_to(self.file.resolve().parent) / STORE_NAME
+
     def operator_files(self) -> OperatorFiles:
         """Read the cluster file, the files that it names and the encrypted store."""
         from fournines.api.operations.backup.operator_files import collect

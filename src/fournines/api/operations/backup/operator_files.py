@@ -28,6 +28,9 @@ class ClusterPaths(Protocol):
     @property
     def secrets_file(self) -> Path: ...
 
+    @property
+    def secrets_place(self) -> Path: ...
+
 
 @dataclass(frozen=True, slots=True)
 class OperatorFiles:
@@ -53,7 +56,7 @@ def is_below(written: str) -> bool:
 def collect(opened: ClusterPaths, needs: Iterable[SecretNeed]) -> OperatorFiles:
     """Read the files. The secret store stays encrypted. Raises ``FourninesError``."""
     file = opened.file.resolve()
-    cluster_file, store = "site/cluster.yaml", f"site/{opened.secrets_file.relative_to(file.parent)}"
+    cluster_file, store = "site/cluster.yaml", f"site/{opened.secrets_place}"
     members = {cluster_file: _read(file), store: _read(opened.secrets_file)}
     paths = {**{need.file: file.parent / need.file for need in needs if need.file},
              **{written: opened.file.parent / written for written in _policies(members[cluster_file])}}

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from fournines.api.operations import roster
 from fournines.api.operations.backup import progress
 from fournines.api.operations.backup.archive import Archive, Header
 from fournines.api.operations.backup.progress import Phase, Progress
@@ -72,4 +73,15 @@ async def progress_or_blank(context: Context, archive: Archive) -> Progress:
     if others and furthest.begun:
         raise Refused(f"{name_list(others)} lost the data that this restore had already loaded",
                       hint="reinstall all controllers, and restore again")
+    if not ours:
+        await _refuse_used_arbitrators(context)
     return furthest
+
+
+async def _refuse_used_arbitrators(context: Context) -> None:
+    """They would vote as members of the lost cluster."""
+    arbitrators = [node.name for node in context.site.cluster.nodes if node.arbitrator]
+    records = (await context.observe((roster.probe(arbitrators),))).known(roster.PROBE) if arbitrators else {}
+    if used := [name for name, each in records.items() if isinstance(each, roster.Roster) and each.serial]:
+        raise Refused(f"a restore needs blank arbitrators, and these are still members: {name_list(used)}",
+                      hint="nothing was changed. Fetch any backup that they store, then reinstall them")
