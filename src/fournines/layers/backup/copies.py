@@ -6,10 +6,9 @@ A holder has no key but its own host key, so it reaches neither a controller nor
 
 from __future__ import annotations
 
-import hashlib
 import shlex
 from collections.abc import Iterator, Sequence
-from functools import lru_cache
+from functools import partial
 
 from fournines.blueprint.contribution import Contribution, Exchange, Invariant
 from fournines.blueprint.files import NodeDirectory, NodeFile
@@ -36,6 +35,7 @@ _CONFIG, _HOST_KEY, _AUTHORIZED = f"{FOLDER}/sshd_config", f"{FOLDER}/host_key",
 _USER_KEY, _KNOWN_HOSTS, _CLIENT = f"{FOLDER}/user_key", f"{FOLDER}/known_hosts", f"{FOLDER}/ssh_config"
 _UNIT_FILE = f"/etc/systemd/system/{UNIT}"
 _COPIES = 2
+_key_pair = partial(second_sshd.key_pair, ecdsa=True)   # holders may run Debian 12
 _PRINT_TIMES = 'date +%s; [ ! -d "$1" ] || find "$1" -name "$2-*.tar.age" -printf "%Ts\\n"'
 
 
@@ -62,18 +62,6 @@ def ports(cluster: Cluster, requests: Exchange) -> Iterator[Port]:
     if nodes := holders(cluster):
         yield Port(PORT, "SSH for copies of backups", nodes, "management", (Source.CONTROLLERS,), "SSH key",
                    "SSH")
-
-
-@lru_cache(maxsize=32)
-def _key_pair(secret: str, purpose: str) -> tuple[bytes, str]:
-    """A key derived from a secret, as PKCS #8, in which Debian 12's OpenSSH reads ECDSA but not Ed25519."""
-    from cryptography.hazmat.primitives import serialization as formats  # slow to import
-    from cryptography.hazmat.primitives.asymmetric import ec
-
-    number = int.from_bytes(hashlib.sha256(f"{purpose}:{secret}".encode()).digest(), "big")
-    key = ec.derive_private_key(number >> 1 | 1, ec.SECP256R1())   # not 0, and below the curve's order
-    return (key.private_bytes(formats.Encoding.PEM, formats.PrivateFormat.PKCS8, formats.NoEncryption()),
-            key.public_key().public_bytes(formats.Encoding.OpenSSH, formats.PublicFormat.OpenSSH).decode())
 
 
 def commands(cluster: Cluster) -> dict[str, tuple[str, ...]]:

@@ -5,9 +5,6 @@ A second sshd admits only the user nova, with a key and a host key that all comp
 
 from __future__ import annotations
 
-import hashlib
-from functools import lru_cache
-
 from fournines.blueprint.files import NodeFile
 from fournines.cluster.topology import Node
 from fournines.layers import second_sshd
@@ -25,27 +22,16 @@ _UNIT_FILE = f"/etc/systemd/system/{UNIT}"
 SERVER_FILES = (_CONFIG, _HOST_KEY, _UNIT_FILE)
 
 
-@lru_cache(maxsize=2)
-def _key_pair(secret: str, purpose: str) -> tuple[bytes, bytes]:
-    """An Ed25519 key derived from a secret. PKCS #8, because OpenSSH's own format differs at each export."""
-    from cryptography.hazmat.primitives import serialization as formats  # slow to import
-    from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
-
-    key = Ed25519PrivateKey.from_private_bytes(hashlib.sha256(f"{purpose}:{secret}".encode()).digest())
-    return (key.private_bytes(formats.Encoding.PEM, formats.PrivateFormat.PKCS8, formats.NoEncryption()),
-            key.public_key().public_bytes(formats.Encoding.OpenSSH, formats.PublicFormat.OpenSSH))
-
-
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     """Both ends. The client settings are system-wide, because libvirtd connects as root and Nova as nova."""
     (user_key, user_public), (host_key, host_public) = (
-        _key_pair(site.secret(SECRET), purpose) for purpose in ("user", "host"))
+        second_sshd.key_pair(site.secret(SECRET), purpose) for purpose in ("user", "host"))
     sources = ",".join(map(str, site.cluster.networks["management"].subnets))
     return (
         NodeFile(_USER_KEY, user_key, 0o600, "nova", "nova", secret=True),
         NodeFile(_HOST_KEY, host_key, 0o600, secret=True),
-        NodeFile(_AUTHORIZED, text(f'restrict,from="{sources}" {user_public.decode()}')),
-        NodeFile(_KNOWN_HOSTS, text(f"nova {host_public.decode()}")),
+        NodeFile(_AUTHORIZED, text(f'restrict,from="{sources}" {user_public}')),
+        NodeFile(_KNOWN_HOSTS, text(f"nova {host_public}")),
         NodeFile("/etc/ssh/ssh_config.d/fournines-nova.conf", text(
             "Match user nova", f"    Port {PORT}", f"    IdentityFile {_USER_KEY}", "    HostKeyAlias nova",
             f"    UserKnownHostsFile {_KNOWN_HOSTS}", "    StrictHostKeyChecking yes", "    BatchMode yes")),
