@@ -1,7 +1,7 @@
 # A whole cloud: three controllers that also store data and route tenant traffic, and two computes.
 # lab: `make demo-cloud` builds it. `fournines init --example cloud` writes it without the lab's settings.
 cluster: cloud
-release: 2026.1
+release: 2026.2
 recovery:
   recover_within: 30s           # the longest gap that clients may see after any single failure
 networks:

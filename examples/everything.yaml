@@ -1,7 +1,7 @@
-# Every service that Fournines deploys on 2026.1, for real hosts: three controllers, three storage nodes and two
+# Every service that Fournines deploys, for real hosts: three controllers, three storage nodes and two
 # computes in three racks. It is too large for a lab; cloud.yaml is the one to try there.
 cluster: everything
-release: 2026.1
+release: 2026.2
 recovery:
   recover_within: 30s           # the longest gap that clients may see after any single failure
 networks:

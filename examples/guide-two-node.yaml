@@ -2,7 +2,7 @@
 # a VIP, and fencing. Try it on this host:  fournines lab up examples/guide-two-node.yaml
 # Two nodes cannot tell a failed peer from a failed network, so in a partition one is fenced and reboots.
 cluster: guide
-release: 2026.1                  # on Debian 13
+release: 2026.2                  # on Debian 13
 
 recovery:
   recover_within: 30s

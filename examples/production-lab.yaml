@@ -2,7 +2,7 @@
 # Open vSwitch's kernel datapath, disks, a bond and VLANs. The controllers stay containers.
 # On two cores without nested KVM, it is up in 30 minutes.
 cluster: production-lab
-release: 2026.1
+release: 2026.2
 recovery:
   recover_within: 2m            # lab; real hosts write recover_within: 30s
 networks:

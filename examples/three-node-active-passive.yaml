@@ -3,7 +3,7 @@
 # their VIP. Try it on this host:
 #   fournines lab up examples/three-node-active-passive.yaml
 cluster: active-passive
-release: 2026.1                  # on Debian 13
+release: 2026.2                  # on Debian 13
 
 recovery:
   recover_within: 20s            # detection, fencing and a start elsewhere; see: fournines render --explain

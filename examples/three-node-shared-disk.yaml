@@ -3,7 +3,7 @@
 # Try it on this host:  fournines lab up examples/three-node-shared-disk.yaml
 # The array and the paths to it (multipath) must have no single point of failure.
 cluster: shared-disk
-release: 2026.1                  # on Debian 13
+release: 2026.2                  # on Debian 13
 
 recovery:
   recover_within: 20s

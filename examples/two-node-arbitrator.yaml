@@ -2,7 +2,7 @@
 # partition. One node can then keep or gain quorum without the other, which is still fenced.
 # Try it on this host:  fournines lab up examples/two-node-arbitrator.yaml
 cluster: arbitrated
-release: 2026.1                  # on Debian 13
+release: 2026.2                  # on Debian 13
 
 recovery:
   recover_within: 15s            # detection, vote, fencing and a start elsewhere; see: fournines render --explain

@@ -15,8 +15,8 @@ import pytest
 import results
 
 LAB = Path(__file__).parent / "lab"
-RELEASES = ("2026.1", "2025.1", "zed")
-# For tests that involve no OpenStack service: 2025.1 has the same Debian packages as the default release.
+RELEASES = ("2026.2", "2026.1", "2025.1", "zed")
+# For tests that involve no OpenStack service: all releases but Zed have the same Debian packages.
 ONE_PER_DEBIAN = (RELEASES[0], "zed")
 # A test of a shared lab is in that lab's area, unless its marker names another. Any other file or folder in
 # tests/lab is an area of its own, unless it is listed here: test_bare_hosts.py is bare-hosts.

@@ -6,7 +6,7 @@
 #   ceph/             ceph.conf, and ceph.client.USER.keyring for the users glance, cinder, cinder-backup and nova
 #   policy/nova.yaml  the policy rules of Nova that differ from its defaults
 cluster: production
-release: 2026.1
+release: 2026.2
 recovery:
   recover_within: 30s
 networks:                       # the hosts' own network configuration creates the bonds and VLANs

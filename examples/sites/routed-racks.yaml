@@ -1,7 +1,7 @@
 # Controllers that share their subnets, and computes in three racks that each have subnets of their own.
 # The hosts' network configuration has the routes between the subnets of each network.
 cluster: racks
-release: 2026.1
+release: 2026.2
 recovery:
   recover_within: 30s
 networks:

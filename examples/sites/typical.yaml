@@ -1,7 +1,7 @@
 # A site with two CPU generations, GPUs, pinned CPUs, HDDs with NVMe, two external networks and LDAP.
 # Store the directory's bind password as ldap.corp with fournines import-secrets.
 cluster: typical
-release: 2026.1
+release: 2026.2
 recovery:
   recover_within: 30s
 networks:                       # the hosts' own network configuration creates the bonds and VLANs

@@ -1,7 +1,7 @@
 # Translated from an inventory of Kayobe. It describes a new cloud of the same shape,
 # and does not adopt the running one. Review every TODO before the first apply.
 cluster: openstack                  # choose the name before the first plan
-release: 2026.1                     # the hosts must run Debian 13
+release: 2026.2                     # the hosts must run Debian 13
 recovery:
   recover_within: 30s               # the longest outage after any single failure
 networks:

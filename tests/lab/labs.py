@@ -151,7 +151,7 @@ LABS: Mapping[str, Recipe] = {
 layers:
 """, "backup: false": "backup: {keep: 2}"}),
     "cloud": _cloud(RELEASES[0]),
-    "cloud-2026.2": _cloud("2026.2"),
+    "cloud-2026.1": _cloud("2026.1"),
     "optional-services": Recipe(_CLOUD, {
         "cluster: cloud": "cluster: optionaltest", **WITHOUT_CEPH,
         "neutron]": "neutron, octavia, heat, horizon]",

@@ -12,7 +12,7 @@ from lab.controlplane import only_machines
 
 CLUSTER = """\
 cluster: {name}
-release: 2026.1
+release: 2026.2
 recovery: {{recover_within: 30s}}
 networks: {{management: {{cidr: 192.168.42.0/24}}}}
 nodes:

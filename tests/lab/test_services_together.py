@@ -14,7 +14,7 @@ from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane
 from lab.router import make_router
 
-pytestmark = [pytest.mark.on_lab("groups"), pytest.mark.only_on("2026.1", "zed")]
+pytestmark = [pytest.mark.on_lab("groups"), pytest.mark.only_on("2026.2", "zed")]
 on_zed = pytest.mark.only_on("zed")
 
 NODES = ("node1", "node2", "node3")
@@ -31,7 +31,7 @@ TAKEOVER_S = 300.0
 
 def case(group: tuple[str, ...], *values: object, name: str | None = None):
     """The parameters of a test of that group. Zed runs only the groups that no other release has."""
-    return pytest.param(*values, id=name, marks=pytest.mark.only_on("2026.1") if group == API else on_zed)
+    return pytest.param(*values, id=name, marks=pytest.mark.only_on("2026.2") if group == API else on_zed)
 
 
 def where(plane: ControlPlane, together: tuple[str, ...], survivor: str = NODES[0]) -> str:
@@ -62,7 +62,7 @@ def test_pacemaker_finds_nothing_wrong(plane: ControlPlane) -> None:
     assert on(plane.lab, "node1", "sh", "-c", "crm_verify --live-check --verbose 2>&1") == ""
 
 
-@pytest.mark.only_on("2026.1")
+@pytest.mark.only_on("2026.2")
 def test_a_plan_names_only_the_resources_that_change(plane: ControlPlane) -> None:
     on(plane.lab, "node1", "crm_resource", "--resource", "p_keystone", "--meta",
        "--set-parameter", "priority", "--parameter-value", "1")
@@ -185,7 +185,7 @@ def test_a_router_fails_over_with_the_network_controller(plane: ControlPlane) ->
     plane.wait_healthy()
 
 
-@pytest.mark.only_on("2026.1")
+@pytest.mark.only_on("2026.2")
 def test_the_passwords_of_a_group_are_rotated(plane: ControlPlane) -> None:
     before = plane.secrets()["api.glance.database"]
     plane.under_load("fournines rotate passwords")

@@ -20,11 +20,10 @@ from fournines.distros.release import Release
 __all__ = ["DISTROS", "PLATFORMS", "Distribution", "Distro", "Layout", "Patch", "Platform", "Release",
            "distros_with", "platform_of"]
 
-# The default release comes first, and the others follow from the newest. Of one release's distributions, the
-# first is the default.
+# The newest release comes first, and is the default. So is the first of one release's distributions.
 PLATFORMS = (
-    Platform(debian13.DISTRIBUTION, openstack_2026_1.RELEASE),
     Platform(debian13.DISTRIBUTION, openstack_2026_2.RELEASE),
+    Platform(debian13.DISTRIBUTION, openstack_2026_1.RELEASE),
     Platform(debian13.DISTRIBUTION, openstack_2025_1.RELEASE),
     Platform(debian12.DISTRIBUTION, openstack_zed.RELEASE),
 )

@@ -13,7 +13,7 @@ from lab.conftest import eventually
 from lab.controlplane import ControlPlane
 
 pytestmark = pytest.mark.on_lab("quotas")
-PYTHON = "/opt/fournines/openstack/2026.1/bin/python"
+PYTHON = "/opt/fournines/openstack/2026.2/bin/python"
 # Without heartbeats, the one connection is as idle as a spare one in a daemon's pool.
 CLIENT = """
 import configparser

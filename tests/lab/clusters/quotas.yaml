@@ -1,6 +1,6 @@
 # The optional services that store what tenants send, and need no computes.
 cluster: quotatest
-release: 2026.1
+release: 2026.2
 recovery: {recover_within: 30s}
 networks:
   management: {cidr: 192.168.42.0/24}

@@ -1,6 +1,6 @@
 # Swift with its S3 API, at the public address of the cloud example.
 cluster: objecttest
-release: 2026.1
+release: 2026.2
 recovery: {recover_within: 30s}
 networks:
   management: {cidr: 192.168.52.0/24}

@@ -1,6 +1,6 @@
 # Ceph on two containers and the virtual machine vm1, which has three disks and a bond with VLANs.
 cluster: virtualtest
-release: 2026.1
+release: 2026.2
 recovery: {recover_within: 30s}
 networks:
   management:  {cidr: 192.168.62.0/24}

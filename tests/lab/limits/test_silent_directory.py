@@ -17,7 +17,7 @@ from lab.controlplane import ControlPlane
 from lab.rest import GLANCE, KEYSTONE, Cloud, Response
 from lab.site_features import company
 
-pytestmark = [pytest.mark.on_lab("controllers"), pytest.mark.only_on("2026.1")]
+pytestmark = [pytest.mark.on_lab("controllers"), pytest.mark.only_on("2026.2")]
 UNUSED, ADDRESS = "192.168.42.250", "192.168.42.254"
 DOMAIN = (f"ldap_domains: {{corp: {{urls: ['ldaps://{UNUSED}', 'ldaps://{ADDRESS}'], ca: company-ca.pem, "
           f"users: 'ou=people,{company.SUFFIX}', bind_dn: 'cn=awkward,{company.SUFFIX}', "

@@ -20,7 +20,7 @@ from fournines.lab.process import run
 from lab.conftest import eventually, on, pings, traces
 from lab_cluster import small_cluster
 
-pytestmark = pytest.mark.only_on("2026.1")
+pytestmark = pytest.mark.only_on("2026.2")
 NAME = f"changing-{os.getpid()}"
 BOOT_ID, HOST_KEY = "/proc/sys/kernel/random/boot_id", "/etc/ssh/ssh_host_ed25519_key.pub"
 LUN = "/dev/mapper/lun"
@@ -29,7 +29,7 @@ SHARING = {name: Hardware(name, disks=(Disk(LUN, 8, shared=True),)) for name in 
 
 def cluster_of(*numbers: int, moved: int = 0) -> Cluster:
     """The nodes with these numbers. ``moved`` has another management address."""
-    whole = small_cluster(NAME, nodes=4, release="2026.1")
+    whole = small_cluster(NAME, nodes=4, release="2026.2")
     nodes = dict(enumerate(whole.nodes, 1))
     if moved:
         nodes[moved] = replace(nodes[moved], addresses={**nodes[moved].addresses,

@@ -8,7 +8,7 @@ from lab.cloud import BOOT_ID, create_instance, in_guest
 from lab.cloud_work.tenant import SLOW_PACE, during, job_verdicts
 from lab.controlplane import ControlPlane
 
-pytestmark = [pytest.mark.on_lab("cloud", area="cloud-to-2026.2"), pytest.mark.destroys_lab]
+pytestmark = [pytest.mark.on_lab("cloud-2026.1", area="cloud-to-2026.2"), pytest.mark.destroys_lab]
 
 
 def test_the_instance_and_the_clients_live_through_the_upgrade(plane: ControlPlane) -> None:

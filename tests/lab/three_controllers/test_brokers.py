@@ -221,7 +221,7 @@ def test_a_partial_partition_loses_no_message(plane: ControlPlane) -> None:
     plane.wait_healthy()
 
 
-@pytest.mark.only_on("2026.1")
+@pytest.mark.only_on("2026.2")
 def test_the_watchdog_deletes_a_reply_queue_that_has_lost_its_replicas(plane: ControlPlane) -> None:
     """That is what an expiry during a broker's outage leaves. Another client's queue is not touched."""
     def queues() -> set[str]:

@@ -11,7 +11,7 @@ from lab.controlplane import ControlPlane
 from tls_cluster import plain_text
 
 pytestmark = [pytest.mark.on_lab("controllers"),
-              pytest.mark.only_on("2026.1", "2025.1"), pytest.mark.quick]
+              pytest.mark.only_on("2026.2", "2025.1"), pytest.mark.quick]
 
 
 def test_verify_passes_and_a_second_apply_has_nothing_to_do(plane: ControlPlane) -> None:

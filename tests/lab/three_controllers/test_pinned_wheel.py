@@ -13,7 +13,7 @@ from fournines import api
 from lab.conftest import on
 from lab.controlplane import ControlPlane
 
-pytestmark = [pytest.mark.on_lab("controllers"), pytest.mark.only_on("2026.1")]
+pytestmark = [pytest.mark.on_lab("controllers"), pytest.mark.only_on("2026.2")]
 
 NODES, UNITS = ("ctl1", "ctl2", "ctl3"), ("keystone", "glance-api", "placement-api")
 PROJECT = "openstack-placement"

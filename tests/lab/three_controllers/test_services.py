@@ -73,7 +73,7 @@ def test_keystone_loads_saml_schemas_on_first_use(plane: ControlPlane) -> None:
     assert said.splitlines()[-1].startswith("['_make'] missing required attribute")
 
 
-@pytest.mark.only_on("2026.1")
+@pytest.mark.only_on("2026.2", "2026.1")
 def test_a_refused_upload_gets_its_answer(plane: ControlPlane) -> None:
     """The body is larger than the sockets' buffers, so HAProxy must read it after Glance has closed."""
     with new_member(plane) as member:
@@ -130,7 +130,7 @@ def ctl3_without_firewall(plane: ControlPlane) -> Iterator[None]:
     on(plane.lab, "ctl3", "systemctl", "start", firewall.UNIT)
 
 
-@pytest.mark.only_on("2026.1", "2025.1")
+@pytest.mark.only_on("2026.2", "2026.1", "2025.1")
 def test_uploads_avoid_a_glance_with_hung_storage(plane: ControlPlane) -> None:
     plane.wait_healthy()
     on(plane.lab, "ctl3", *SIGNAL_MOUNT, "STOP")

@@ -1,6 +1,6 @@
 # Three controllers that store data too, with a network for the public VIP.
 cluster: public
-release: 2026.1
+release: 2026.2
 recovery: {recover_within: 30s}
 networks:
   management: {cidr: 192.168.42.0/24}

@@ -1,6 +1,6 @@
 # The site that the how-to pages speak of.
 cluster: site
-release: 2026.1
+release: 2026.2
 recovery: {recover_within: 30s}
 networks:
   management: {cidr: 10.10.0.0/24}

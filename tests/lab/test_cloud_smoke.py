@@ -1,4 +1,4 @@
-"""The core services of 2026.2."""
+"""The cloud example passes a power drill and Tempest's smoke tests."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ import pytest
 
 from lab.controlplane import ControlPlane
 
-pytestmark = pytest.mark.on_lab("cloud-2026.2")
+pytestmark = pytest.mark.on_lab("cloud")
 
 
 def test_the_loss_of_the_vip_holder_breaks_no_check(plane: ControlPlane) -> None:
@@ -22,7 +22,7 @@ def test_the_loss_of_the_vip_holder_breaks_no_check(plane: ControlPlane) -> None
     assert [verdict for verdict in not_true if verdict["truth"] == "false"] == []
 
 
-@pytest.mark.on_lab("cloud-2026.2", area="tempest-2026.2")
+@pytest.mark.on_lab("cloud", area="tempest")
 def test_tempest_passes(plane: ControlPlane) -> None:
     done = plane.run("lab", "tempest", plane.file, timeout_s=5400)
     print(done.out)

@@ -13,7 +13,7 @@ from lab.optional_services import telemetry, web
 from lab.optional_services.client import NAME, eventually, openstack, shown
 from lab.rest import PASSWORD
 
-pytestmark = [pytest.mark.on_lab("cloud-2026.2", area="other-services-2026.2"), pytest.mark.destroys_lab]
+pytestmark = [pytest.mark.on_lab("cloud", area="other-services"), pytest.mark.destroys_lab]
 POLL_OFTEN = "sources: [{name: often, interval: 30, meters: [cpu, volume.size]}]"
 STOPPED = '{"event":"STOPPED","cluster_status":"OFFLINE","host_status":"NORMAL"}'
 

@@ -9,7 +9,7 @@ from lab.cloud import add_services
 from lab.cloud_work.tenant import SLOW_PACE, during, job_verdicts
 from lab.controlplane import ControlPlane
 
-pytestmark = [pytest.mark.on_lab("cloud-2026.2", area="data-jobs-2026.2"), pytest.mark.destroys_lab]
+pytestmark = [pytest.mark.on_lab("cloud", area="data-jobs"), pytest.mark.destroys_lab]
 
 
 def test_the_job_of_each_service_succeeds(plane: ControlPlane) -> None:

@@ -10,7 +10,7 @@ from fournines.api.context import open_cluster
 from lab.conftest import on
 from lab.controlplane import ControlPlane
 
-pytestmark = pytest.mark.on_lab("cloud-2026.2")
+pytestmark = pytest.mark.on_lab("cloud")
 CALL_DURING_A_RESTART = """
 import subprocess, time
 from concurrent.futures import ThreadPoolExecutor

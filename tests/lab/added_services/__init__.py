@@ -1,0 +1,1 @@
+"""Optional services are added to the running cloud example."""

@@ -1,1 +1,0 @@
-"""The cloud example on OpenStack 2026.2."""
