@@ -11,6 +11,7 @@ from fournines.lab.drivers import qemu, qemu_disks, shared_disk, uml_disk
 from fournines.lab.image import builder, rootfs
 from fournines.lab.layout import Driver, Layout
 from fournines.lab.paths import LabPaths, NodePaths
+from fournines.layers.api.services import scratch
 
 
 def install(cluster: Cluster, node: Node, layout: Layout, images: Path, lab: LabPaths) -> None:
@@ -28,11 +29,17 @@ def install(cluster: Cluster, node: Node, layout: Layout, images: Path, lab: Lab
     elif made.driver is Driver.QEMU:
         qemu_disks.prepare(paths, image, (*files, *qemu.own_files(layout.lab, node.name, made.interfaces)),
                            made.disks)
+    elif _mounts_scratch_files(cluster, node):
+        rootfs.write(paths, (*files, rootfs.loop_devices()))
     else:
         rootfs.write(paths, files)
     installed = {name: lab.node(name) for name in layout.machines if lab.node(name).directory.exists()}
     shared_disk.prepare(installed, {name: each.disks for name, each in layout.machines.items()})
     keys.remember_host(lab.known_hosts, node, public)
+
+
+def _mounts_scratch_files(cluster: Cluster, node: Node) -> bool:
+    return "api" in cluster.layers and node in cluster.controllers and scratch.is_on_disk(cluster)
 
 
 def _wipe(paths: NodePaths, shared: list[Path]) -> None:

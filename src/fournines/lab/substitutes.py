@@ -11,7 +11,6 @@ from ipaddress import IPv4Network
 
 from fournines.cluster.topology import Cluster
 from fournines.layers.api.settings import ApiSettings
-from fournines.layers.api.specs.limits import Scratch
 from fournines.layers.backup.spec import BackupSpec
 from fournines.layers.ceph.spec import CephSpec
 from fournines.layers.compute.spec import ComputeSpec
@@ -19,7 +18,7 @@ from fournines.layers.firewall.spec import FirewallSpec
 from fournines.layers.ovn.spec import OvnSpec
 from fournines.layers.swift.spec import SwiftSpec
 
-_OSD_FILE, _SCRATCH = "10GiB", Scratch(size_gib=1, in_memory=True)
+_OSD_FILE, _SCRATCH_GIB = "10GiB", 1
 _PART_POWER = 6
 
 
@@ -68,9 +67,9 @@ def _hardware(cluster: Cluster) -> Iterator[tuple[str, object, str]]:
     if (ovn := cluster.spec(OvnSpec)) and ovn.datapath != "userspace" and _has_own_tunnel_network(cluster):
         yield "ovn", replace(ovn, datapath="userspace", node_datapaths={}), "the userspace datapath"
     if api := cluster.spec(ApiSettings):
-        if api.scratch and not api.scratch.in_memory:
-            api = replace(api, scratch=_SCRATCH)
-            yield "api", api, f"{_SCRATCH.size_gib} GiB of memory for scratch space"
+        if api.scratch and api.scratch.size_gib > _SCRATCH_GIB:
+            api = replace(api, scratch=replace(api.scratch, size_gib=_SCRATCH_GIB))
+            yield "api", api, f"{_SCRATCH_GIB} GiB of scratch space"
         if compute and api.workers > 1:
             yield "api", replace(api, workers=1), "one worker for each service"
 

@@ -19,6 +19,7 @@ from fournines.lab.process import run
 
 TRUSTED = "etc/ssl/certs/ca-certificates.crt"
 INTERFACES = "etc/network/interfaces"
+_LOOP_DEVICES = 256
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,6 +52,13 @@ def trust(image: Path, authority: bytes) -> tuple[OwnFile, ...]:
     known = (image / TRUSTED).read_bytes()
     return (OwnFile(TRUSTED, known + authority),
             OwnFile("usr/local/share/ca-certificates/fournines-lab.crt", authority))
+
+
+def loop_devices() -> OwnFile:
+    """Gives a container the nodes of the host's loop devices. It has no devtmpfs, in which new ones appear."""
+    lines = ["c /dev/loop-control 0600 - - - 10:237\n"]
+    lines += [f"b /dev/loop{number} 0600 - - - 7:{number}\n" for number in range(_LOOP_DEVICES)]
+    return OwnFile("etc/tmpfiles.d/loop-devices.conf", "".join(lines).encode())
 
 
 def networks_of(cluster: Cluster, node: Node) -> Mapping[str, str]:

@@ -37,7 +37,7 @@ class Scratch:
     """Two file systems on each controller: one for Glance's imports, and one for Cinder's conversions.
 
     size_gib: the size of each. It takes disk space only while it holds data.
-    in_memory: keep them in memory. This is for a lab's containers, which have no loop devices.
+    in_memory: keep them in memory. This is for a lab whose host has no loop devices.
     """
 
     size_gib: Annotated[int, MOVES_STAGING] = 50
