@@ -1,4 +1,4 @@
-# The smallest cloud. TLS, the firewall, quotas and the layers that its services need are defaults.
+# The smallest cloud. TLS, the firewall, quotas, backups and the layers that its services need are defaults.
 cluster: small
 release: 2026.2
 recovery:

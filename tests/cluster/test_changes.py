@@ -35,7 +35,7 @@ def changes(example: str, old: str, new: str) -> dict[str, Kind]:
 @pytest.mark.parametrize(("old", "new", "expected"), [
     ("workers: 1", "workers: 2", {}),
     ("cache: {}", "cache: {memory_mb: 256}", {}),
-    ("release: 2026.1", "release: 2026.1\ndistro: debian13", {}),
+    ("release: 2026.2", "release: 2026.1\ndistro: debian13", {}),
     ("ctl1, roles: [controller, storage,", "ctl1, roles: [controller,", {"nodes": Kind.IMPOSSIBLE,
                                                                          "nodes.ctl1.roles": Kind.OPERATION}),
     ("cluster: cloud", "cluster: other", {"cluster": Kind.IMPOSSIBLE}),

@@ -71,7 +71,7 @@ def everything(tmp_path: Path, specs: Mapping[str, type]) -> Cluster:
 
 def test_the_example_is_a_cluster(three_controllers: Path, specs: Mapping[str, type]) -> None:
     cluster = load(three_controllers, specs)
-    assert (cluster.name, cluster.release, cluster.distro) == ("demo", "2026.1", "debian13")
+    assert (cluster.name, cluster.release, cluster.distro) == ("demo", "2026.2", "debian13")
     assert cluster.recovery == Recovery(5.0, "never")
     assert [node.name for node in cluster.controllers] == ["ctl1", "ctl2", "ctl3"]
     assert cluster.service_vip == Vip("internal", IPv4Address("192.168.42.101"), "management")

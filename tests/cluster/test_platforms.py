@@ -44,9 +44,9 @@ def test_the_release_selects_the_platform(tmp_path: Path, release: str, platform
 
 
 @pytest.mark.parametrize(("release", "message"), [
-    ("2025.2", "release is 2025.2: write one of: 2026.1, gazpacho, 2026.2, hibiscus, 2025.1, epoxy, zed"),
+    ("2025.2", "release is 2025.2: write one of: 2026.2, hibiscus, 2026.1, gazpacho, 2025.1, epoxy, zed"),
     ("epoxi", 'release is "epoxi": did you mean epoxy?'),
-    ("[zed]", "release is a list: write one of: 2026.1, gazpacho, 2026.2, hibiscus, 2025.1, epoxy, zed"),
+    ("[zed]", "release is a list: write one of: 2026.2, hibiscus, 2026.1, gazpacho, 2025.1, epoxy, zed"),
     ("zed\ndistro: ubuntu", 'distro is "ubuntu": write one of: debian13, debian12'),
     ("2025.1\ndistro: debian12",
      "Debian 12 ships release zed, not 2025.1: write distro: debian13, or release: zed")])
@@ -57,7 +57,7 @@ def test_an_unknown_platform_is_refused(tmp_path: Path, release: str, message: s
 def test_a_service_of_another_release_is_refused(tmp_path: Path) -> None:
     ((said, line),) = refusals(written(tmp_path, "zed", services="placement, "))
     assert said.startswith("placement is not supported on release zed (Debian 12)")
-    assert said.endswith("remove it, or write release: 2026.1")
+    assert said.endswith("remove it, or write release: 2026.2")
     assert "placement" in line
 
 

@@ -59,7 +59,7 @@ def options(blueprint, node, path):
     ("  compute:\n    hypervisor: qemu ", "  compute: false ",
      "has the role compute, which needs layer compute"),
     ("roles: [compute]", "roles: [computer]", "compute"),
-    ("release: 2026.1", "release: zed", "layer ovn is not supported on release zed"),
+    ("release: 2026.2", "release: zed", "layer ovn is not supported on release zed"),
 ])
 def test_an_incomplete_or_harmful_file_is_refused(tmp_path, old, new, message):
     with pytest.raises(ClusterFileError) as refusal:

@@ -95,6 +95,11 @@ def test_the_quoted_plan_matches_the_plan_view() -> None:
     assert textwrap.dedent(block[0]) in view
 
 
+def test_the_readme_begins_with_the_smallest_file() -> None:
+    first_screen = (ROOT / "README.md").read_text(encoding="utf-8").splitlines(keepends=True)[:40]
+    assert (ROOT / "examples" / "smallest.yaml").read_text(encoding="utf-8") in "".join(first_screen)
+
+
 def test_the_readme_quotes_commands() -> None:
     quoted = list(in_blocks((ROOT / "README.md").read_text(encoding="utf-8")))
     assert "fournines lab up examples/three-controllers.yaml" in quoted

@@ -24,7 +24,7 @@ from fournines.lab.paths import Paths
 from fournines.layers.api import health, records
 from fournines.nodes.fake import FakeFile, FakeNode, FakeUnit
 
-CLOUD = (Path(__file__).parents[2] / "examples" / "cloud.yaml").read_text().replace("2026.1", "2025.1")
+CLOUD = (Path(__file__).parents[2] / "examples" / "cloud.yaml").read_text().replace("2026.2", "2025.1")
 CONTROLLERS, COMPUTES = ("ctl1", "ctl2", "ctl3"), ("cmp1", "cmp2")
 OPENSTACK = re.compile(r"(?<= )(keystone|glance|placement|cinder|neutron|nova)[\w-]*\.service")
 EXPANDED = ("keystone", "neutron")
