@@ -68,7 +68,8 @@ def unbroken_session(plane):
     address = create_instance(plane)
     boot = in_guest(plane, address, f"rm -f /tmp/end; {BOOT_ID}")
     talk = "until [ -e /tmp/end ]; do echo; sleep 1; done; echo still connected"
-    with plane.start("lab", "run", "--cluster", plane.file, "--", *ssh_words(plane, address, talk)) as session:
+    ssh = ssh_words(plane, address, talk)
+    with plane.start("lab", "run", "--cluster", plane.file, "--", *ssh) as session:
         try:
             yield
             assert in_guest(plane, address, f"touch /tmp/end; {BOOT_ID}") == boot

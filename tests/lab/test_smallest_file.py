@@ -83,6 +83,6 @@ def test_the_identity_and_the_computes_are_enough_for_a_restore(plane: ControlPl
 
     assert restored.code == 0, restored.out + restored.err
     assert in_guest(plane, address, "sudo head -n 1 /dev/vdb") == MARK
-    assert in_guest(plane, address, "echo again | sudo dd of=/dev/vdb conv=fsync && echo written") == "written"
+    assert in_guest(plane, address, "echo again | sudo dd of=/dev/vdb conv=fsync && echo done") == "done"
     plane.wait_healthy()
     plane.assert_no_plan()

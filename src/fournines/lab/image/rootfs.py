@@ -55,7 +55,7 @@ def trust(image: Path, authority: bytes) -> tuple[OwnFile, ...]:
 
 
 def loop_devices() -> OwnFile:
-    """Gives a container the nodes of the host's loop devices. It has no devtmpfs, in which new ones appear."""
+    """Gives a container the host's loop devices. It has no devtmpfs, in which new ones would appear."""
     lines = ["c /dev/loop-control 0600 - - - 10:237\n"]
     lines += [f"b /dev/loop{number} 0600 - - - 7:{number}\n" for number in range(_LOOP_DEVICES)]
     return OwnFile("etc/tmpfiles.d/loop-devices.conf", "".join(lines).encode())
