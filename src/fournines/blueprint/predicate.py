@@ -132,13 +132,21 @@ def _tally(evaluations: Sequence[Evaluation]) -> tuple[int, int]:
 
 
 def _all(evaluations: Sequence[Evaluation]) -> Evaluation:
-    truths = [item.truth for item in evaluations]
-    return _join(evaluations, False if False in truths else None if None in truths else True)
+    truths = {item.truth for item in evaluations}
+    if False in truths:
+        return _join(evaluations, False)
+    if None in truths:
+        return _join(evaluations, None)
+    return _join(evaluations, True)
 
 
 def _any(evaluations: Sequence[Evaluation]) -> Evaluation:
-    truths = [item.truth for item in evaluations]
-    return _join(evaluations, True if True in truths else None if None in truths else False)
+    truths = {item.truth for item in evaluations}
+    if True in truths:
+        return _join(evaluations, True)
+    if None in truths:
+        return _join(evaluations, None)
+    return _join(evaluations, False)
 
 
 @dataclass(frozen=True, slots=True)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from typing import Literal
 
 from fournines.blueprint.steps import On
 from fournines.findings import Finding, Severity
@@ -46,6 +47,8 @@ class FileChange:
     options: tuple[OptionChange, ...] = ()
     unmanaged: bool = False
     """Fournines did not write the present content, which is usually a package's default."""
+    kind: Literal["new", "content", "other"] = "other"
+    """What differs. ``other`` is its type, mode or owner, or unknown in a plan of an earlier version."""
 
 
 @dataclass(frozen=True, slots=True)

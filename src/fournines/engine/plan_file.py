@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 from collections.abc import Iterable
 from dataclasses import asdict, dataclass
-from itertools import permutations
 from pathlib import Path
 
 from fournines.bounded import read_limited
@@ -34,7 +33,11 @@ def as_data(plan: Plan) -> dict[str, object]:
 def _with_both_keys(fields: Iterable[tuple[str, object]]) -> dict[str, object]:
     """``guard`` is the released key of ``precondition``. A plan is read with either."""
     data = dict(fields)
-    return data | {twin: data[key] for key, twin in permutations(("guard", "precondition")) if key in data}
+    if "precondition" in data:
+        data["guard"] = data["precondition"]
+    elif "guard" in data:
+        data["precondition"] = data["guard"]
+    return data
 
 
 def save(plan: Plan, cluster_file: Path, path: Path) -> None:

@@ -30,7 +30,7 @@ from fournines.engine.steps.decide import (
     precondition_now,
     still_needed,
 )
-from fournines.engine.steps.desired_state import file_state
+from fournines.engine.steps.desired_state import PathState, file_state
 from fournines.engine.steps.service_steps import STAMPS
 from fournines.engine.steps.step_order import INSTALL
 from fournines.engine.steps.wording import Wording
@@ -188,8 +188,13 @@ def _changes(blueprint: Blueprint, requests: Sequence[Request], snapshot: Snapsh
         compared = diff_of(node, request, secret) if isinstance(request, WriteFile) else Comparison()
         seen = file_state(snapshot, node, request.path)
         rewrites = isinstance(request, WriteFile) and seen is not None and bool(seen.sha256)
-        changes.append(FileChange(request.path, drift(request, snapshot, node), compared.diff, secret,
-                                  rewrites, compared.options, compared.unmanaged))
+        change = FileChange(request.path, drift(request, snapshot, node), compared.diff, secret, rewrites,
+                            compared.options, compared.unmanaged)
+        if seen is None:
+            change = replace(change, kind="new")
+        elif rewrites and seen.sha256 != PathState.of_request(request).sha256:
+            change = replace(change, kind="content")
+        changes.append(change)
     return tuple(changes)
 
 

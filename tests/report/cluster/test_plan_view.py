@@ -33,7 +33,7 @@ from fournines.report.cluster.plan_view import show_plan
 from fournines.report.cluster.progress import ApplyView
 
 DIFF = "--- /etc/my.cnf\n [mysqld]\n-max_connections = 1024\n+max_connections = 2048"
-CHANGE = FileChange("/etc/my.cnf", "/etc/my.cnf has other content", DIFF, rewrites=True)
+CHANGE = FileChange("/etc/my.cnf", "/etc/my.cnf has other content", DIFF, rewrites=True, kind="content")
 RESTART = "database: restart mariadb.service"
 
 

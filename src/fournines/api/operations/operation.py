@@ -33,6 +33,8 @@ if TYPE_CHECKING:
 Arguments = ParamSpec("Arguments")
 Value = TypeVar("Value")
 Phase = TypeVar("Phase")
+Contribute: TypeAlias = Callable[Concatenate[Site, Arguments], Work]
+"""Gives one layer's work, from the site and the operation's arguments."""
 
 
 @dataclass
@@ -91,7 +93,7 @@ class Context:
         for name in ("store", "site", "blueprint"):
             vars(self).pop(name, None)
 
-    def of_layers(self, table: Mapping[str, Callable[Concatenate[Site, Arguments], Work]], /,
+    def of_layers(self, table: Mapping[str, Contribute[Arguments]], /,
                   *arguments: Arguments.args, **keywords: Arguments.kwargs) -> Work:
         """The work of the layers in ``table`` that the cluster has, one after the other in that order."""
         work = Work()
@@ -101,15 +103,17 @@ class Context:
         return work
 
     def in_phases(self, phases: Iterable[Phase],
-                  entry: Callable[[Lifecycle], Mapping[Phase, Callable[Concatenate[Site, Arguments], Work]]
-                                  | Skip], /,
+                  part_of: Callable[[Lifecycle], Mapping[Phase, Contribute[Arguments]] | Skip], /,
                   *arguments: Arguments.args, **keywords: Arguments.kwargs) -> Work:
-        """The work that one entry of the layers' lifecycles has for these phases, one after the other."""
-        entries = {layer: entry(life) for layer, life in self.lifecycles.items()}
+        """The layers' work for these phases, one after the other. ``part_of`` selects the operation in a
+        layer's lifecycle, such as its drain."""
         work = Work()
         for phase in phases:
-            table = {layer: each[phase] for layer, each in entries.items()
-                     if not isinstance(each, Skip) and phase in each}
+            table = {}
+            for layer, lifecycle in self.lifecycles.items():
+                part = part_of(lifecycle)
+                if not isinstance(part, Skip) and phase in part:
+                    table[layer] = part[phase]
             work = work.then(self.of_layers(table, *arguments, **keywords))
         return work
 

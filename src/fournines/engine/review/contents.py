@@ -30,16 +30,18 @@ class Versions:
     new: bytes
     secret: bool
     references: tuple[bytes, ...] = ()
-    """As ``References.of`` returns them."""
+    """The file as rendered with placeholders for its secrets: from the cluster file, then from the earlier
+    ones that the node may still run with. Text that is in one of them is known to be no secret."""
 
 
 @dataclass(frozen=True, slots=True)
 class Comparison:
-    """The fields of the same names of a ``FileChange``."""
+    """What a plan may show of a changed file, with its secrets masked. Empty if it may show nothing."""
 
     diff: str = ""
     options: tuple[OptionChange, ...] = ()
     unmanaged: bool = False
+    """Fournines did not write the old content."""
 
 
 def has_public_lines(content: bytes, references: Sequence[bytes]) -> bool:
@@ -48,7 +50,8 @@ def has_public_lines(content: bytes, references: Sequence[bytes]) -> bool:
 
 
 def compare(file: Versions, mask: Mask, unchecked: Collection[_Key] = ()) -> Comparison:
-    """What a plan may show of the difference. ``unchecked`` is as in ``References``."""
+    """``unchecked`` has the (section, name) of options that Fournines does not know. Any of them may be a
+    secret, so their values are hidden."""
     if (file.secret or file.references) and not has_public_lines(file.new, file.references):
         return Comparison()
     header = MANAGED.partition(";")[0].encode()

@@ -54,7 +54,7 @@ class ServiceSteps:
 
     configure: Step
     """Writes the files of a stopped member."""
-    correct: Step
+    reconfigure: Step
     """Reconfigures a member that is starting with outdated files."""
     start: Step
     changes: tuple[Step, ...]
@@ -73,7 +73,8 @@ class ServiceSteps:
     @property
     def all(self) -> tuple[Step, ...]:
         """The steps that act on the unit."""
-        return (*self.restamp, self.correct, *self.live, *self.joint, self.start, *self.changes, *self.last)
+        return (*self.restamp, self.reconfigure, *self.live, *self.joint, self.start, *self.changes,
+                *self.last)
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,7 +86,7 @@ class _StartFiles:
     """The name of the stamp."""
     files: Mapping[str, tuple[NodeFile, ...]]
     stamps: Mapping[str, NodeFile]
-    former: Predicate | None = None
+    old_stamp: Predicate | None = None
     """Holds where the node has an earlier version's stamp for the same files."""
 
     @classmethod
@@ -96,7 +97,7 @@ class _StartFiles:
     @property
     def stamped(self) -> Predicate:
         now = StartedWith(self.unit, {node: PathState.desired(item) for node, item in self.stamps.items()})
-        return now if self.former is None else Either((now, self.former))
+        return now if self.old_stamp is None else Either((now, self.old_stamp))
 
     @property
     def written(self) -> Predicate:
@@ -135,41 +136,39 @@ def service_steps(layer: str, service: Service, files: Mapping[str, Sequence[Nod
     ``files`` are the layer's files by node. ``gates`` are other layers' conditions for a member to be ready,
     and ``handover`` and ``pause`` are what they do before it is changed.
     """
-    owned = {node: _owned(layer, service, node, files.get(node, ())) for node in service.nodes}
-    every = _StartFiles.of(service.unit, service.unit, owned)
+    files_by_node = _files_of(layer, service, files)
+    all_files = _StartFiles.of(service.unit, service.unit, files_by_node)
     restamp: tuple[Step, ...] = ()
     if service.former_files:
-        before = replace(service, files=(*service.files, *service.former_files))
-        former = _StartFiles.of(service.unit, service.unit, {
-            node: _owned(layer, before, node, files.get(node, ())) for node in service.nodes}).stamped
-        every = replace(every, former=former)
+        old_stamp = _has_old_stamp(layer, service, files)
+        all_files = replace(all_files, old_stamp=old_stamp)
         restamp = (Step(f"{layer}: update the stamp of {service.unit}", On.EACH,
-                        {node: writes([item]) for node, item in every.stamps.items()},
+                        {node: writes([item]) for node, item in all_files.stamps.items()},
                         why=f"a change to {', '.join(service.former_files)} no longer needs a restart",
-                        unless=Not(Surely(former))),)
-    units = _StartFiles.of(service.unit, f"{service.unit}.start", {
-        node: tuple(item for item in items if item.path.startswith(_UNIT_FILES))
-        for node, items in owned.items()})
-    desired = [every]
-    if service.on_change is OnChange.RELOAD and any(units.files.values()):
-        desired.insert(0, units)
-    install = {node: writes((*owned[node], *(each.stamps[node] for each in desired)))
-                for node in service.nodes}
-    correct = _reconfigure_starting(layer, service, every, install)
+                        unless=Not(Surely(old_stamp))),)
+    desired = [all_files]
+    unit_files = _unit_files(service, files_by_node)
+    if service.on_change is OnChange.RELOAD and any(unit_files.files.values()):
+        desired.insert(0, unit_files)
+    install = {}
+    for node in service.nodes:
+        stamps = [each.stamps[node] for each in desired]
+        install[node] = writes((*files_by_node[node], *stamps))
+    reconfigure = _reconfigure_starting(layer, service, all_files, install)
     ready = replace(service.ready, holds=All((service.ready.holds, *gates))) if gates else service.ready
-    joint = _restart_jointly(layer, service, install, ready, correct.name)
-    live = _change_live(layer, service, every, correct.name)
+    joint = _restart_jointly(layer, service, install, ready, reconfigure.name)
+    live = _change_live(layer, service, all_files, reconfigure.name)
     start = Step(
         start_of(layer, service.unit), On.ROLLING if service.start_rolling else On.EACH,
         {node: _start(service) for node in service.nodes if node not in service.starts_last},
         why="it must be running, enabled at boot and ready",
         # A member with outdated files is left to the restart step: they may be why it is not ready.
-        unless=All((UnitUp(service.unit), When(every.stamped, service.ready.holds))),
+        unless=All((UnitUp(service.unit), When(all_files.stamped, service.ready.holds))),
         only_if=service.may_start, refusal=service.refusal, until=ready,
-        needs=(correct.name, *service.needs, *(step.name for step in (*restamp, *live, *joint))))
+        needs=(reconfigure.name, *service.needs, *(step.name for step in (*restamp, *live, *joint))))
     changes: list[Step] = []
     for each in desired:
-        change = _change(layer, service, each, owned, ready, (changes or [start])[-1].name)
+        change = _change(layer, service, each, files_by_node, ready, (changes or [start])[-1].name)
         changes.append(replace(change, handover=handover or {}, pause=pause or {}))
     last = replace(start, name=late_start_of(layer, service.unit),
                    needs=(changes[-1].name, *service.before_last),
@@ -179,7 +178,7 @@ def service_steps(layer: str, service: Service, files: Mapping[str, Sequence[Nod
             f"{layer}: configure {service.unit}", On.EACH, install,
             why="it is not running, so its files can be written on all nodes at once",
             unless=When(UnitIn(service.unit, Phase.STOPPED), All(tuple(each.current for each in desired)))),
-        correct=correct, start=start, changes=tuple(changes), joint=joint, restamp=restamp,
+        reconfigure=reconfigure, start=start, changes=tuple(changes), joint=joint, restamp=restamp,
         last=(last,) if last.do else (), live=live,
         stamps={step.name: each.stamps for step, each in zip(changes, desired, strict=True)})
 
@@ -235,8 +234,8 @@ def _restart_jointly(layer: str, service: Service, install: Mapping[str, Sequenc
                        until=ready, needs=(stop.name,)))
 
 
-def _change(layer: str, service: Service, desired: _StartFiles, owned: Mapping[str, Sequence[NodeFile]],
-            ready: Gate, after: str) -> Step:
+def _change(layer: str, service: Service, desired: _StartFiles,
+            files_by_node: Mapping[str, Sequence[NodeFile]], ready: Gate, after: str) -> Step:
     """Write each member's files and restart or reload it, one member at a time."""
     for_unit_files = desired.name != service.unit
     preconditions = tuple(precondition for precondition in (service.others_ok, service.may_start)
@@ -261,7 +260,7 @@ def _change(layer: str, service: Service, desired: _StartFiles, owned: Mapping[s
         restart_of(layer, service.unit) + (" for its unit files" if for_unit_files else ""), On.ROLLING,
         {node: (RemoveFile(desired.stamps[node].path), *writes(items),
                 Unit(verb, service.unit, _systemctl_timeout_s(service)))
-         for node, items in owned.items()},
+         for node, items in files_by_node.items()},
         why="it runs with an outdated configuration; the other members keep serving"
             + (f"; each node restarts its units of {service.group} together" if service.group else ""),
         unless=When(running, current),
@@ -272,13 +271,32 @@ def _change(layer: str, service: Service, desired: _StartFiles, owned: Mapping[s
         notice=service.notice)
 
 
-def _owned(layer: str, service: Service, node: str, files: Sequence[NodeFile]) -> tuple[NodeFile, ...]:
-    by_path = {item.path: item for item in files}
-    missing = [path for path in service.files if path not in by_path]
-    if missing:
-        raise ValueError(f"layer {layer}: {service.unit} names files that the layer does not write on {node}:"
-                         f" {', '.join(missing)}")
-    return tuple(by_path[path] for path in service.files)
+def _files_of(layer: str, service: Service,
+              files: Mapping[str, Sequence[NodeFile]]) -> dict[str, tuple[NodeFile, ...]]:
+    """Those of the layer's files that the service names, by node."""
+    found = {}
+    for node in service.nodes:
+        by_path = {item.path: item for item in files.get(node, ())}
+        missing = [path for path in service.files if path not in by_path]
+        if missing:
+            raise ValueError(f"layer {layer}: {service.unit} names files that the layer does not write on "
+                             f"{node}: {', '.join(missing)}")
+        found[node] = tuple(by_path[path] for path in service.files)
+    return found
+
+
+def _unit_files(service: Service, files_by_node: Mapping[str, Sequence[NodeFile]]) -> _StartFiles:
+    """The files that a reload does not read."""
+    unit_files = {}
+    for node, items in files_by_node.items():
+        unit_files[node] = tuple(item for item in items if item.path.startswith(_UNIT_FILES))
+    return _StartFiles.of(service.unit, f"{service.unit}.start", unit_files)
+
+
+def _has_old_stamp(layer: str, service: Service, files: Mapping[str, Sequence[NodeFile]]) -> Predicate:
+    """The node has an earlier version's stamp, which also covers ``former_files``, for the desired files."""
+    old_service = replace(service, files=(*service.files, *service.former_files))
+    return _StartFiles.of(service.unit, service.unit, _files_of(layer, old_service, files)).stamped
 
 
 def _start(service: Service) -> tuple[Request, ...]:

@@ -120,14 +120,13 @@ def _shortened(changed: Sequence[str]) -> list[Text]:
 
 
 def _in_words(change: FileChange) -> str:
-    drift = change.drift.removeprefix(f"{change.path} ")
-    if drift == "is missing":
+    if change.kind == "new":
         return "new"
     if change.unmanaged:
         return "replaces what Fournines did not write (see --details)"
-    if drift == "has other content":
+    if change.kind == "content":
         return "secret content changes" if change.secret else "content changes"
-    return drift
+    return change.drift.removeprefix(f"{change.path} ")   # the heading has the path
 
 
 def _restarts(plan: Plan) -> Iterator[tuple[int, Text]]:

@@ -17,7 +17,7 @@ async def test_a_token_is_renewed_after_a_service_has_refused_it(cloud: Cloud) -
     async with client() as web, asyncio.timeout(30):
         token = Token()
         await token.log_in(web, cloud.keystone)
-        token.refused(Reply(Outcome.FAIL, 0.0, "status 401"))
+        token.refused(Reply(Outcome.FAIL, 0.0, "status 401", status=401))
         while token.value and len(cloud.logins) < 2:  # noqa: ASYNC110 - the server is another thread
             await asyncio.sleep(0.05)
         await asyncio.gather(*(asyncio.all_tasks() - {asyncio.current_task()}))

@@ -66,7 +66,7 @@ class Token:
 
     def refused(self, reply: Reply, status: int = httpx.codes.UNAUTHORIZED) -> None:
         """Renew it soon if a service has refused it, as after the loss of Keystone's keys."""
-        if reply.error == f"status {status:d}":
+        if reply.status == status:
             self._renew_at_s = min(self._renew_at_s, time.monotonic() + 1.0)
 
     async def _renew(self) -> None:
@@ -94,10 +94,17 @@ async def ask(web: httpx.AsyncClient, method: str, url: str, desired: int, *, bo
         answer = await web.request(method, url, json=body, headers=dict(headers or {}))
     except httpx.HTTPError as problem:
         return unanswered(problem, sent_s)
-    outcome = of_http_status(answer.status_code, desired)
-    if outcome is Outcome.OK and check is not None and (error := check(answer)):
+    if answer.status_code != desired:
+        return wrong_status(answer, desired, sent_s)
+    if check is not None and (error := check(answer)):
         return Reply(Outcome.FAIL, sent_s, error)
-    return Reply(outcome, sent_s, "" if outcome is Outcome.OK else f"status {answer.status_code}")
+    return Reply(Outcome.OK, sent_s)
+
+
+def wrong_status(answer: httpx.Response, desired: int, sent_s: float) -> Reply:
+    """The outcome of a request whose response has another status than ``desired``."""
+    status = answer.status_code
+    return Reply(of_http_status(status, desired), sent_s, f"status {status}", status=status)
 
 
 def unanswered(problem: httpx.HTTPError, sent_s: float) -> Reply:

@@ -15,9 +15,8 @@ from urllib.parse import urlencode
 
 import httpx
 
-from fournines.drills.clients.outcomes import of_http_status
 from fournines.drills.clients.throttling import Patience
-from fournines.drills.clients.workloads.http import Token, client, unanswered
+from fournines.drills.clients.workloads.http import Token, client, unanswered, wrong_status
 from fournines.drills.clients.workloads.stored_data import (
     AT_ONCE,
     PREFIX,
@@ -81,13 +80,13 @@ class ImageWorkload:
             made = await self._request("POST", "", json={
                 "name": self._name(value), "disk_format": "raw", "container_format": "bare"})
             if made.status_code != CREATED:
-                self._token.refused(reply := _refused(made, CREATED, sent_s))
+                self._token.refused(reply := wrong_status(made, CREATED, sent_s))
                 return reply
             image = str(made.json()["id"])
             stored = await self._request("PUT", f"/{image}/file", content=content_of(self.run, value),
                                      headers={"Content-Type": "application/octet-stream"})
             if stored.status_code != STORED:
-                return _refused(stored, STORED, sent_s)
+                return wrong_status(stored, STORED, sent_s)
         except httpx.HTTPError as problem:
             return unanswered(problem, sent_s)
         if self.tag:
@@ -172,7 +171,3 @@ class ImageWorkload:
         return await self.web.request(method, f"{self.url}/v2/images{what}", json=json, content=content,
                                       headers={"X-Auth-Token": self._token.value, **(headers or {})},
                                       timeout=wait_s or self.web.timeout)
-
-
-def _refused(answer: httpx.Response, desired: int, sent_s: float) -> Reply:
-    return Reply(of_http_status(answer.status_code, desired), sent_s, f"status {answer.status_code}")

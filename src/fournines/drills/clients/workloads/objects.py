@@ -13,9 +13,8 @@ from urllib.parse import quote
 
 import httpx
 
-from fournines.drills.clients.outcomes import of_http_status
 from fournines.drills.clients.throttling import Patience
-from fournines.drills.clients.workloads.http import Token, client, unanswered
+from fournines.drills.clients.workloads.http import Token, client, unanswered, wrong_status
 from fournines.drills.clients.workloads.stored_data import (
     AT_ONCE,
     PREFIX,
@@ -71,7 +70,7 @@ class ObjectWorkload:
         except httpx.HTTPError as problem:
             return unanswered(problem, sent_s)
         if stored.status_code != CREATED:
-            reply = Reply(of_http_status(stored.status_code, CREATED), sent_s, f"status {stored.status_code}")
+            reply = wrong_status(stored, CREATED, sent_s)
             self._token.refused(reply)
             return reply
         if self.tag:

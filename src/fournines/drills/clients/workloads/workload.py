@@ -27,6 +27,8 @@ class Reply:
     """The class of the error."""
     result: str = ""
     """What an acknowledged request returned, if a checker needs it."""
+    status: int | None = None
+    """The HTTP status, if it was not the desired one."""
 
 
 class Workload(Protocol):
