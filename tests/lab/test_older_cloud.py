@@ -121,7 +121,9 @@ def test_it_is_refused_without_consent_and_the_opt_outs_keep_it_as_it_is(plane):
 
 
 def test_with_consent_it_moves_while_the_instance_and_a_client_work(plane):
-    plane.file.write_text(changed(plane.file.read_text(), CONSENT))
+    if "tls: false" in plane.file.read_text():   # a kept lab may have begun
+        plane.file.write_text(changed(plane.file.read_text(), CONSENT))
+    assert plane.run("plan").code == 2
     succeed(plane, "credentials", "--format", "ca", "--out", "ca.pem")
 
     with unbroken_session(plane):

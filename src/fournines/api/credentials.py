@@ -147,7 +147,7 @@ def _root(opened: Opened, interface: str) -> str:
     root = tls.endpoint_root(opened.cluster, interface, opened.store().get)
     if root is None:
         raise FourninesError(f"the secret store of {opened.cluster.name} has no certificates yet",
-                             hint=f"run fournines apply {opened.file}")
+                             hint=f"run fournines plan {opened.file}, which creates the CA")
     return root
 
 
