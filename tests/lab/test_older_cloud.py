@@ -19,7 +19,7 @@ from lab.test_takeover import released, unpack_release
 from opt_outs import keep_as_it_is
 
 COMMIT, ARCHIVE, MARK = "2f9b2338", "released.tar.age", "written-before-the-backup"
-KEYSTONE = "198.51.100.10:5000/v3"
+KEYSTONE = "cloud.example.org:5000/v3"
 WITH_PACKAGES = {"cluster: cloud": "cluster: older", "tls: {} ": "", "  etcd: {}": "  etcd: {}\n  backup: {}"}
 UNSAFE = {"  firewall: {backend_clients: [192.168.52.254]} ": "", "\n  backup: {}": "", "    quotas: {} ": "",
           "    scratch: {size_gib: 1, in_memory: true} ": ""}
@@ -121,12 +121,10 @@ def test_it_is_refused_without_consent_and_the_opt_outs_keep_it_as_it_is(plane):
 
 
 def test_with_consent_it_moves_while_the_instance_and_a_client_work(plane):
-    if "tls: false" in plane.file.read_text():   # a kept lab may have begun
-        plane.file.write_text(changed(plane.file.read_text(), CONSENT))
-    assert plane.run("plan").code == 2
-    succeed(plane, "credentials", "--format", "ca", "--out", "ca.pem")
-
     with unbroken_session(plane):
+        plane.file.write_text(changed(plane.file.read_text(), CONSENT))
+        assert plane.run("plan").code == 2
+        succeed(plane, "credentials", "--format", "ca", "--out", "ca.pem")
         with working_client(plane, "http"):
             succeed(plane, "apply", "--yes")
         plane.change("{plain_text: accept}", "{}")
