@@ -12,6 +12,7 @@ from lab.capture import FRAMES, captured
 from lab.cloud import THIRD_COMPUTE, create_instance, host_of, in_guest, openstack
 from lab.conftest import on
 from lab.controlplane import ControlPlane, Done
+from lab.optional_services.client import wait_for
 
 pytestmark = pytest.mark.on_lab("cloud")
 
@@ -50,6 +51,23 @@ def test_the_purge_of_deleted_rows_succeeds(plane: ControlPlane) -> None:
 def test_every_queue_is_replicated(plane: ControlPlane) -> None:
     types = on(plane.lab, "ctl1", "rabbitmqctl", "--silent", "list_queues", "type").split()
     assert set(types) == {"quorum"}
+
+
+@pytest.mark.usefixtures("address")
+def test_raw_images_are_cloned_although_tenants_do_not_see_their_url(plane: ControlPlane) -> None:
+    openstack(plane, "image", "set", "--public", "test")
+    image = json.loads(openstack(plane, "image", "show", "test", "-fjson"))
+    assert "rbd://" in str(image)
+    shown = plane.run("lab", "run", "--cluster", plane.file, "--", "env", "OS_USERNAME=drills",
+                      "OS_PROJECT_NAME=drills", f"OS_PASSWORD={plane.secrets()['api.drills']}",
+                      "openstack", "image", "show", "test", "-fjson")
+    assert image["id"] in shown.out, shown.err
+    assert "rbd://" not in shown.out
+    openstack(plane, "volume", "create", "--size", "1", "--image", "test", "clone")
+    wait_for(plane, "volume show clone")
+    children = on(plane.lab, "ctl1", "rbd", "children", f"images/{image['id']}@snap")
+    openstack(plane, "volume", "delete", "clone")
+    assert {child.partition("/")[0] for child in children.split()} == {"vms", "volumes"}
 
 
 def test_access_rules_allow_only_the_requests_that_they_name(plane: ControlPlane) -> None:

@@ -60,8 +60,9 @@ def with_server(service: ApiService, cluster: Cluster) -> ApiService:
     return replace(service, wsgi=GLANCE_WSGI) if _uses_uwsgi(cluster) else service
 
 
-def server_files(site: Site, node: Node, mount: str = "") -> tuple[NodeFile, ...]:
-    """Its unit, with uWSGI's settings or the wrapper script."""
+def server_files(site: Site, node: Node, mount: str = "",
+                 further: Section | None = None) -> tuple[NodeFile, ...]:
+    """Its unit, with uWSGI's settings or the wrapper script. ``further`` is as for ``units.unit_file``."""
     before_start = scratch.before_start(site.cluster, "glance")
     if _uses_uwsgi(site.cluster):
         pause = {"chunked-input-timeout": round(site.timers.seconds("haproxy.api.client"))}
@@ -69,7 +70,7 @@ def server_files(site: Site, node: Node, mount: str = "") -> tuple[NodeFile, ...
         return (NodeFile(UWSGI, uwsgi.emit(site, node, application)),
                 units.unit_file(site, UNIT, "glance", "OpenStack Image API",
                                 uwsgi.command(UWSGI, site.distribution.layout), port=PORT, mount=mount,
-                                before_start=before_start))
+                                further=further, before_start=before_start))
     # Synthetic checks detect a hung store. Active-passive has none, and relies on the blocked workers failing
     # Pacemaker's monitor.
     threads = () if settings.is_active_passive(site.cluster) else ("--files-in-threads",)
@@ -78,7 +79,7 @@ def server_files(site: Site, node: Node, mount: str = "") -> tuple[NodeFile, ...
     command = (*program, f"--config-file={CONFIG}")
     return (*((script("zed", SCRIPT),) if patched else ()),
             units.unit_file(site, UNIT, "glance", "OpenStack Image API", command, port=PORT, mount=mount,
-                            before_start=before_start))
+                            further=further, before_start=before_start))
 
 
 def _store(site: Site) -> str:

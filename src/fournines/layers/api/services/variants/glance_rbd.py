@@ -13,14 +13,32 @@ from fournines.layers.api.services import glance
 from fournines.layers.api.services.service import ApiService
 from fournines.layers.api.services.variants import cinder_backends
 from fournines.layers.layer import Site
+from fournines.layers.shipped_library import script
+
+PASTE, FILTERS = "/etc/glance/fournines-paste.ini", "/usr/lib/fournines/glance"
 
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
-    """Its configuration and unit."""
+    """Its configuration, pipeline and unit."""
+    variables = f"PYTHONPATH={FILTERS} OS_PASTE_DEPLOY__CONFIG_FILE={PASTE}"
     return (
         NodeFile(glance.CONFIG, ini.emit(_config(site, node)).encode(), 0o640, "root", "glance", secret=True),
-        *glance.server_files(site, node),
+        NodeFile(PASTE, ini.emit(_pipeline(site, node)).encode()),
+        script("api", f"{FILTERS}/glance_locations.py", 0o644),
+        *glance.server_files(site, node, further={"Environment": variables}),
     )
+
+
+def _pipeline(site: Site, node: Node) -> ini.Document:
+    """Our filter around the pipeline that Glance would load, which ``config`` may choose."""
+    chosen = {each.name: each.value.items[0] for each in (*site.cluster.config, *node.config)
+              if (each.service, each.section) == ("glance", "paste_deploy") and each.value.items}
+    packaged = site.release.settings.get(glance.CONFIG, {}).get(("paste_deploy", "config_file"),
+                                                                "/etc/glance/glance-api-paste.ini")
+    name = f"glance-api-{chosen.get('flavor', 'keystone')}"
+    return ini.paste({f"filter-app:{name}": {
+        "paste.filter_factory": "glance_locations:filter_factory",
+        "next": f"config:{chosen.get('config_file', packaged)}#{name}"}})
 
 
 def _config(site: Site, node: Node) -> ini.Document:
@@ -29,7 +47,8 @@ def _config(site: Site, node: Node) -> ini.Document:
         **sections,
         "DEFAULT": {
             **sections["DEFAULT"], "enabled_backends": "ceph:rbd",
-            # With the URL, Nova and Cinder clone a raw image inside Ceph and do not download it.
+            # With the URL, Nova and Cinder clone a raw image inside Ceph and do not download it. Our
+            # filter hides it from tenants.
             "show_image_direct_url": True,
             # Nova registers a snapshot by its URL. Reading all of it for a hash blocks a worker until it
             # fails its health check, and a deletion of the image meanwhile gets a 500.
