@@ -3,18 +3,21 @@
 from __future__ import annotations
 
 import json
+import shlex
 
 import pytest
 
 from fournines.api.context import Opened
 from fournines.artifacts import ini
 from fournines.blueprint.files import NodeFile
-from fournines.layers.api.services import heat, masakari, swift
+from fournines.layers.api.services import glance, heat, masakari, swift
 from fournines.layers.api.services.telemetry import aodh, ceilometer_agents
+from fournines.layers.api.services.variants import glance_rbd
 from fournines.layers.swift.artifacts import RINGS_SCRIPT
 from upstream.sandbox import Sandbox
 
 COVERS = ("layers/api/node/aodh_ownership.py", "layers/api/node/heat_ec2token.py",
+          "layers/api/node/alarm_guard.py", "layers/api/node/glance_locations.py",
           "layers/api/node/masakari_evacuate.py", "layers/api/node/polling_guard",
           "layers/swift/node/swift_default_quota.py", "layers/swift/node/swift_rings.py")
 # Nothing listens there.
@@ -43,6 +46,12 @@ def install(sandbox: Sandbox, rendered: dict[str, NodeFile], *prefixes: str) -> 
 
 def append(sandbox: Sandbox, path: str, text: str) -> None:
     sandbox.write(path, sandbox.path(path).read_text() + text)
+
+
+def environment_of(rendered: dict[str, NodeFile], unit: str) -> dict[str, str]:
+    lines = rendered[f"/etc/systemd/system/{unit}"].content.decode().splitlines()
+    return dict(word.split("=", 1) for line in lines if line.startswith("Environment=")
+                for word in shlex.split(line.removeprefix("Environment=")))
 
 
 def result(sandbox: Sandbox, folder: str, program: str) -> object:
@@ -92,6 +101,108 @@ def test_aodh_loads_our_filter_and_has_only_the_rules_on_gnocchi_that_it_checks(
         "gnocchi_resources_threshold": ["metric", "resource_id"],
         "gnocchi_aggregation_by_metrics_threshold": ["metrics"],
         "gnocchi_aggregation_by_resources_threshold": ["metric", "query"]}}
+
+
+NOTIFIER = """
+import json, threading
+from http.server import BaseHTTPRequestHandler, HTTPServer
+from urllib.parse import urlsplit
+from aodh import service
+from aodh.notifier import rest
+
+found = []
+
+class Receiver(BaseHTTPRequestHandler):
+    def do_POST(self):
+        found.append(f"{self.server.server_port}{self.path}")
+        self.rfile.read(int(self.headers["Content-Length"]))
+        self.send_response(307 if self.path == "/moved" else 204)
+        self.send_header("Location", "http://127.0.0.1:8001/redirected")
+        self.end_headers()
+
+for port in (8000, 8001):
+    threading.Thread(target=HTTPServer(("127.0.0.1", port), Receiver).serve_forever, daemon=True).start()
+notifier = rest.RestAlarmNotifier(service.prepare_service([]))
+for url in ("127.0.0.1:8000/allowed", "127.0.0.1:8001/", "localhost:8001/", "127.0.0.1:8000/moved"):
+    try:
+        notifier.notify(urlsplit(f"http://{url}"), "id", "name", "low", "ok", "alarm", "reason", {})
+    except OSError as error:
+        found.append("refused" if "alarm_receivers" in str(error) else str(error))
+print(json.dumps(found))
+"""
+
+
+def test_aodh_posts_only_where_our_rules_allow(sandbox: Sandbox, rendered: dict[str, NodeFile]) -> None:
+    install(sandbox, rendered, aodh.GUARD_FOLDER + "/")
+    variables = environment_of(rendered, "aodh-notifier.service")
+    variables["ALARM_RULES"] += " +127.0.0.1:8000"
+    said = sandbox.run(sandbox.release.program("aodh-notifier").replace("aodh-notifier", "python"), "-",
+                       stdin=NOTIFIER, env=variables)
+    assert json.loads(said.splitlines()[-1]) == ["8000/allowed", "refused", "refused", "8000/moved",
+                                                 "refused"]
+
+
+GLANCE = """
+import json, threading
+from http.server import BaseHTTPRequestHandler, HTTPServer
+from webob import Request
+
+class Keystone(BaseHTTPRequestHandler):
+    "A token is the name of its role."
+    def do_GET(self):
+        roles = [self.headers.get("X-Subject-Token", "service"), "reader"]
+        domain = dict(id="default", name="Default")
+        identity = dict(type="identity", endpoints=[dict(interface="internal", url="http://127.0.0.1:5000/v3")])
+        self.send_response(200)
+        self.send_header("X-Subject-Token", "service")
+        self.end_headers()
+        self.wfile.write(json.dumps(dict(
+            version=dict(id="v3.14", status="stable", links=[dict(rel="self", href="http://127.0.0.1:5000/v3")]),
+            token=dict(expires_at="2100-01-01T00:00:00Z", methods=["password"], catalog=[identity],
+                       roles=[dict(id=name, name=name) for name in roles],
+                       user=dict(id="u", name="u", domain=domain),
+                       project=dict(id="p", name="p", domain=domain)))).encode())
+    do_POST = do_GET
+
+threading.Thread(target=HTTPServer(("127.0.0.1", 5000), Keystone).serve_forever, daemon=True).start()
+from glance.common import wsgi_app
+application = wsgi_app.init_app()
+
+def get(path, **headers):
+    response = Request.blank(path, headers={f"X-{name.replace('_', '-')}": value
+                                            for name, value in headers.items()}).get_response(application)
+    assert response.status_code == 200, response.text
+    return response.text
+
+users = {"tenant": dict(Auth_Token="member"), "claim": dict(Auth_Token="member", Service_Roles="service"),
+         "two tokens": dict(Auth_Token="member", Service_Token="member"),
+         "nova": dict(Auth_Token="member", Service_Token="service"), "admin": dict(Auth_Token="admin")}
+found = {name: ["/data/image" in get(path, **headers) for path in ("/v2/images", "/v2/images/IMAGE")]
+         for name, headers in users.items()}
+found["download"] = get("/v2/images/IMAGE/file", Auth_Token="member")
+print(json.dumps(found), flush=True)
+import os; os._exit(0)
+"""
+
+
+def test_glance_shows_an_images_url_to_services_but_not_to_its_owner(
+        sandbox: Sandbox, rendered: dict[str, NodeFile]) -> None:
+    image, data = "7c0c5d0e-5b0e-4c58-9d0b-2f6a3f6f7a10", '{"direct_url": "in the data"}'
+    install(sandbox, rendered, glance_rbd.PASTE, glance_rbd.FILTERS + "/")
+    append(sandbox, glance.CONFIG, f"{KEYSTONE}[DEFAULT]\nshow_image_direct_url = true\n"
+           "enabled_backends = local:file\n[glance_store]\ndefault_backend = local\n"
+           "[local]\nfilesystem_store_datadir = /data\n[paste_deploy]\nflavor = keystone\n")
+    sandbox.write("/data/image", data)
+    times = {"created_at": "2027-01-01", "updated_at": "2027-01-01"}
+    sandbox.insert("glance.images", id=image, owner="p", status="active", visibility="private",
+                   size=len(data), **times)
+    sandbox.insert("glance.image_locations", image_id=image, value="file:///data/image", status="active",
+                   meta_data='{"store": "local"}', **times)
+    said = sandbox.run("python", "-", stdin=GLANCE.replace("IMAGE", image),
+                       env=environment_of(rendered, glance.UNIT))
+    assert json.loads(said.splitlines()[-1]) == {
+        **{name: [False, False] for name in ("tenant", "claim", "two tokens")},
+        "nova": [True, True], "admin": [True, True], "download": data}
 
 
 MASAKARI = """

@@ -54,6 +54,8 @@ DEFAULTS = (
     Default((*_API, "quotas"), lambda data: {} if has_layer(data, "api") else None,
             "a project that is over a quota can store no more"),
     Default((*_API, "scratch"), _scratch, "an image that does not fit cannot be imported or converted"),
+    Default((*_API, "alarm_receivers"), lambda data: [] if "aodh" in _services(data) else None,
+            "alarms reach no private address, except floating IPs", former=["0.0.0.0/0"]),
     Default((*_API, "openid_connect", "membership_days"),
             lambda data: 1 if at(data, *_API, "openid_connect") else None,
             "application credentials lose their groups' roles one day after their user's last login",

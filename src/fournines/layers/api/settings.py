@@ -42,6 +42,7 @@ _PROVIDER = disruptive("its users can no longer log in, but their application cr
                        "run openstack domain set --disable", REMOVED)
 _S3 = disruptive("S3 clients are refused", case=REMOVED)
 _NAME_SERVERS = disruptive("the NS records of all zones change", "update the delegations in the parent zones")
+_RECEIVERS = disruptive("alarms no longer reach those addresses", case=SHRINKS)
 _PURGED = disruptive("the next purge removes for good the rows that were deleted longer ago, and usage "
                      "reports then omit them", case=Case(
                          "setting or lowering it", lambda edit: 0 < edit.after < (edit.before or math.inf)))
@@ -68,6 +69,7 @@ class ApiSettings:
     s3: Annotated[bool, _S3] = False
     name_servers: Annotated[tuple[str, ...], _NAME_SERVERS] = ()
     web_download_hosts: Harmless[tuple[str, ...]] = ()
+    alarm_receivers: Annotated[tuple[str, ...], _RECEIVERS] = ()
     standard_flavors: Harmless[bool] = False
     flavors: Harmless[Mapping[str, Flavor]] = field(default_factory=dict)
     images: Harmless[Mapping[str, Image]] = field(default_factory=dict)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass
+from ipaddress import IPv4Network
 from typing import TYPE_CHECKING, Annotated, Literal
 
 from fournines.cluster.changes.impact import NEEDED, SHRINKS, disruptive
@@ -25,7 +26,7 @@ else:
 ONCE_ONLY = ("ceilometer-central",)   # two instances would record every sample twice
 _SERVICE_OF = {"volume_backends": "cinder", "volume_backups": "cinder", "availability_zones": "nova",
                "s3": "swift", "name_servers": "designate", "web_download_hosts": "glance",
-               "standard_flavors": "nova", "flavors": "nova", "images": "glance"}
+               "alarm_receivers": "aodh", "standard_flavors": "nova", "flavors": "nova", "images": "glance"}
 _MOST_DAYS = 18250   # Cinder refuses an age that reaches back before 1970
 _HOST_PATTERN = r"[a-z0-9]([a-z0-9.-]*[a-z0-9])?"
 _RETIRED = disruptive("its API and daemons stop, and it leaves the catalog. Its data stay",
@@ -54,6 +55,8 @@ class ApiSpec(ApiSettings):
     name_servers: the host names in the NS records of Designate's zones. The default is the public VIP's fqdn.
     web_download_hosts: the hosts from which Glance imports images by URL. Without any, the import method
     web-download is off. Glance does not limit the size of such an image, so list only hosts that you trust.
+    alarm_receivers: the private IPv4 addresses and networks to which Aodh posts tenants' alarms, besides
+    floating IPs and public addresses.
     standard_flavors: create the standard flavors of the Sovereign Cloud Stack. flavors: further flavors, by
     name. images: public images, by name. apply creates those that are missing, and deletes none.
     quotas: default quotas for the services that have none. scratch: bound the space that imports and
@@ -129,6 +132,12 @@ class ApiSpec(ApiSettings):
                 raise Wrong(f"has {shown(host)} under web_download_hosts",
                             "write a host name in lower case, such as cloud.debian.org, or an IPv4 address; "
                             "Glance matches no wildcard, scheme or port")
+        for receiver in self.alarm_receivers:
+            try:
+                IPv4Network(receiver)
+            except ValueError:
+                raise Wrong(f"has {shown(receiver)} under alarm_receivers",
+                            "write an IPv4 address, or a network such as 10.20.0.0/24") from None
 
     def unsupported(self, distro: Distro) -> Iterator[Problem]:
         """A problem for each service or setting that is not supported on the platform's release."""

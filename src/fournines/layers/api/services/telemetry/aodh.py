@@ -5,12 +5,16 @@ Sources: Aodh's installation guide (2025.1); Debian's aodh 20.0 packaging.
 
 from __future__ import annotations
 
-from fournines.artifacts import ini
+from collections.abc import Iterator
+from dataclasses import replace
+
+from fournines.artifacts import ini, systemd
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.requests import Run
 from fournines.cluster.topology import Node
-from fournines.layers import oslo
+from fournines.layers import backends, oslo
 from fournines.layers.api import settings, units, uwsgi
+from fournines.layers.api.services import heat
 from fournines.layers.api.services.service import ApiService, Database, Endpoint
 from fournines.layers.api.services.telemetry import gnocchi
 from fournines.layers.layer import Site
@@ -19,6 +23,7 @@ from fournines.layers.shipped_library import script
 UNIT = "aodh-api.service"
 CONFIG, UWSGI = "/etc/aodh/aodh.conf", "/etc/aodh/fournines-uwsgi.ini"
 PASTE, FILTERS = "/etc/aodh/fournines-paste.ini", "/usr/lib/fournines/aodh"
+GUARD_FOLDER = "/usr/lib/fournines/aodh-notifier"
 PORT = 8042
 IDENTITY_SECRET = oslo.identity_secret("aodh")
 AODH_WSGI = uwsgi.Application("aodh", "aodh-api", "", PORT, threads=4, options={"pythonpath": FILTERS})
@@ -33,17 +38,34 @@ _EXPIRED_PER_RUN = 20000
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     """Its configuration, uWSGI settings and units."""
+    guarded = [f"PYTHONPATH={GUARD_FOLDER}", systemd.word(f"ALARM_RULES={' '.join(alarm_rules(site))}")]
     return (
         NodeFile(CONFIG, ini.emit(_config(site)).encode(), 0o640, "root", "aodh", secret=True),
         NodeFile(UWSGI, uwsgi.emit(site, node, AODH_WSGI)),
         NodeFile(PASTE, ini.emit(_pipeline(site)).encode()),
         script("api", f"{FILTERS}/aodh_ownership.py", 0o644),
+        replace(script("api", "alarm_guard.py", 0o644), path=f"{GUARD_FOLDER}/sitecustomize.py"),
         units.unit_file(site, UNIT, "aodh", "OpenStack Alarming API",
                         uwsgi.command(UWSGI, site.distribution.layout), port=PORT),
         *(units.companion_file(site, f"aodh-{daemon}.service", "aodh", f"OpenStack Alarming {daemon}",
-                               (site.release.program(f"aodh-{daemon}"), f"--config-file={CONFIG}"))
+                               (site.release.program(f"aodh-{daemon}"), f"--config-file={CONFIG}"),
+                               {"Environment": guarded} if daemon == "notifier" else None)
           for daemon in _DAEMONS),
     )
+
+
+def alarm_rules(site: Site) -> Iterator[str]:
+    """For ``node/alarm_guard.py``. The notifier itself needs the broker, Keystone and Heat."""
+    cluster = site.cluster
+    broker, external = backends.broker_port(cluster), cluster.specs.ovn.external_network
+    for vip in cluster.vips.values():
+        yield from (f"+{vip.address}:{port}"
+                    for port in (broker, settings.IDENTITY_PORT, heat.PORT, heat.CFN_PORT))
+    yield from (f"+{each}" for each in settings.spec_of(cluster).alarm_receivers)
+    yield from (f"-{vip.address}" for vip in cluster.vips.values())
+    yield from (f"-{node.addresses[external]}" for node in cluster.nodes if external in node.addresses)
+    for name, network in cluster.networks.items():
+        yield from (f"{'+' if name == external else '-'}{subnet}" for subnet in network.subnets)
 
 
 def _pipeline(site: Site) -> ini.Document:
