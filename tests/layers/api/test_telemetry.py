@@ -11,6 +11,7 @@ from ruamel.yaml import YAML
 from fournines.engine.environment import install
 from fournines.errors import ClusterFileError
 from fournines.lab.image.recipe import on_demand_packages
+from fournines.layers.api.node.alarm_guard import is_allowed
 from fournines.layers.api.services.telemetry import aodh, ceilometer_agents, gnocchi
 from fournines.layers.compute import telemetry
 
@@ -29,6 +30,33 @@ def opened(tmp_path_factory):
 @pytest.fixture(scope="module")
 def blueprint(opened):
     return opened.blueprint_with_placeholders()
+
+
+def receivers(listed):
+    return "    workers: 1", f"    alarm_receivers: [{listed}]\n    workers: 1"
+
+
+def may_connect(blueprint, host, port):
+    """It only evaluates the rules of the notifier's unit."""
+    unit = content(blueprint, "ctl1", "/etc/systemd/system/aodh-notifier.service")
+    return is_allowed(host, port, unit.partition("ALARM_RULES=")[2].partition('"')[0])
+
+
+@pytest.mark.parametrize(("host", "port", "expected"), [
+    ("192.168.52.101", 5671, True), ("192.168.52.101", 5000, True), ("192.168.52.101", 8004, True),
+    ("172.24.4.150", 80, True), ("192.168.52.101", 2379, False), ("192.168.52.12", 8004, False),
+    ("172.24.4.11", 80, False), ("127.0.0.1", 80, False), ("0.0.0.0", 80, False), ("::1", 80, False),  # noqa: S104
+    ("::ffff:192.168.52.12", 80, False), ("169.254.0.1", 80, False), ("10.9.0.1", 443, False),
+    ("100.128.0.1", 443, True)])
+def test_alarms_reach_heat_floating_ips_and_public_addresses_only(blueprint, host, port, expected):
+    assert may_connect(blueprint, host, port) is expected
+
+
+def test_the_file_can_name_further_receivers(tmp_path):
+    named = cloud(tmp_path, "gnocchi, aodh", receivers("10.9.0.0/24, 192.168.52.250"))
+    blueprint = named.blueprint_with_placeholders()
+    assert [may_connect(blueprint, host, 443) for host in ("10.9.0.1", "192.168.52.250", "192.168.52.12")
+            ] == [True, True, False]
 
 
 def publishers(blueprint):
@@ -59,6 +87,11 @@ def test_events_go_only_where_something_reads_them(blueprint, tmp_path):
     assert publishers(without_aodh) == ["gnocchi://"]
 
 
+def test_the_role_service_gives_a_compute_no_measures(blueprint):
+    rules = YAML(typ="safe").load(content(blueprint, "ctl1", f"{gnocchi.POLICY_DIRECTORY}/fournines.yaml"))
+    assert rules["admin_or_service"] == "role:admin or (role:service and not role:compute-host)"
+
+
 def test_a_purge_deletes_more_alarm_history_than_one_default_batch(blueprint):
     assert int(options(blueprint, "ctl1", aodh.CONFIG)["database", "alarm_histories_delete_batch_size"]) > 100
 
@@ -74,6 +107,8 @@ def test_the_agents_are_watched_but_have_no_listener(blueprint):
     (ALL, (), "has ceilometer without notifications"),
     ("ceilometer", (NOTIFYING,), "the service ceilometer needs the service gnocchi"),
     ("aodh", (), "the service aodh needs the service gnocchi"),
+    ("gnocchi, aodh", (receivers("hooks.example.org"),), "under alarm_receivers"),
+    ("gnocchi", (receivers("10.0.0.1"),), "has alarm_receivers without the service aodh"),
 ])
 def test_an_incomplete_selection_is_refused(tmp_path, services, changes, message):
     with pytest.raises(ClusterFileError) as refused:

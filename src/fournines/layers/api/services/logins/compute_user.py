@@ -12,10 +12,10 @@ from fournines.layers import oslo
 from fournines.layers.api import settings
 from fournines.layers.api.services.service import AgentUser
 
-_ROLE = "compute-host"
-USER = AgentUser(oslo.COMPUTE_USER, ("service", _ROLE))
+ROLE = "compute-host"
+USER = AgentUser(oslo.COMPUTE_USER, ("service", ROLE))
 
-_ADMIN_OR_COMPUTE = f"rule:admin_only or role:{_ROLE}"
+_ADMIN_OR_COMPUTE = f"rule:admin_only or role:{ROLE}"
 _NEUTRON = {
     **dict.fromkeys(("get_network:provider:network_type", "get_network:provider:physical_network",
                      "get_network:provider:segmentation_id", "get_network:segments",
@@ -24,12 +24,12 @@ _NEUTRON = {
 }
 # Nova has no user's token when it finishes a deletion or a resize later. Cinder finds another project's
 # attachment only for is_admin, so that must grant a compute nothing else.
-_CINDER_ADMIN = f"(is_admin:True and not role:{_ROLE}) or (role:admin and is_admin_project:True)"
+_CINDER_ADMIN = f"(is_admin:True and not role:{ROLE}) or (role:admin and is_admin_project:True)"
 _CINDER = {
-    "context_is_admin": f"role:admin or role:{_ROLE}",
+    "context_is_admin": f"role:admin or role:{ROLE}",
     "admin_api": _CINDER_ADMIN,
     "admin_or_owner": f"{_CINDER_ADMIN} or project_id:%(project_id)s",
-    "volume:attachment_delete": f"rule:xena_system_admin_or_project_member or role:{_ROLE}",
+    "volume:attachment_delete": f"rule:xena_system_admin_or_project_member or role:{ROLE}",
 }
 
 

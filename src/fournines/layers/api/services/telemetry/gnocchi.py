@@ -9,13 +9,13 @@ from __future__ import annotations
 from dataclasses import replace
 
 from fournines.artifacts import ini
-from fournines.artifacts.document import notice
 from fournines.blueprint.contribution import RbdClient
 from fournines.blueprint.files import NodeDirectory, NodeFile
 from fournines.blueprint.requests import Run
 from fournines.cluster.topology import Node
 from fournines.layers import backends, oslo
 from fournines.layers.api import settings, units, uwsgi
+from fournines.layers.api.services.logins import compute_user
 from fournines.layers.api.services.service import ApiService, Database, Endpoint
 from fournines.layers.layer import Site
 
@@ -34,7 +34,10 @@ _UPGRADE = (f"gnocchi-upgrade --skip-index --skip-archive-policies-creation --sa
             "OS_INDEXER__URL=$OS_DATABASE__CONNECTION gnocchi-upgrade --skip-storage --skip-incoming")
 # By default any role in the creator's project may delete a metric. The computes' users are in Ceilometer's.
 _CREATOR = "user:%(creator)s or (project_id:%(created_by_project_id)s and role:member)"
-_RULES = f'"creator": "{_CREATOR}"\n"admin_or_creator": "role:admin or rule:creator"\n'
+# By default the role service, which nova-compute has, reads and adds all measures. Ceilometer and Aodh are
+# administrators.
+_RULES = {"creator": _CREATOR, "admin_or_creator": "role:admin or rule:creator",
+          "admin_or_service": f"role:admin or (role:service and not role:{compute_user.ROLE})"}
 
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
@@ -42,7 +45,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     return (
         NodeFile(CONFIG, ini.emit(_config(site)).encode(), 0o640, "root", "gnocchi", secret=True),
         NodeFile(UWSGI, uwsgi.emit(site, node, GNOCCHI_WSGI)),
-        NodeFile(f"{POLICY_DIRECTORY}/fournines.yaml", (notice() + _RULES).encode()),
+        NodeFile(f"{POLICY_DIRECTORY}/fournines.yaml", oslo.policy_text(_RULES)),
         units.unit_file(site, UNIT, "gnocchi", "Gnocchi API", uwsgi.command(UWSGI, site.distribution.layout),
                         port=PORT),
         units.companion_file(site, WORKER_UNIT, "gnocchi", "Gnocchi metric processing",
