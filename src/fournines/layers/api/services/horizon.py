@@ -28,8 +28,9 @@ PORT = 8780
 KEY_SECRET = "api.horizon.secret-key"  # noqa: S105 - its name in the secret store
 LOGIN_PAGE = "/auth/login/"
 _MANAGE = "horizon.manage"   # Django's manage.py, in ``Release.paths``
-_TEMPLATES, _RC_NAME = "/usr/lib/fournines/horizon", "fournines-openrc.sh.template"
-RC_TEMPLATE = f"{_TEMPLATES}/{_RC_NAME}"
+_OWN_FILES, _RC_NAME = "/usr/lib/fournines/horizon", "fournines-openrc.sh.template"
+RC_TEMPLATE = f"{_OWN_FILES}/{_RC_NAME}"
+UPLOAD_HANDLER = f"{_OWN_FILES}/horizon_uploads.py"
 _OWN_MEMBER = "own_member"
 _UPLOADS = "/var/tmp"  # noqa: S108 - the unit has its own
 
@@ -41,15 +42,16 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     """Its settings, uWSGI settings and unit. Debian's local_settings.d, read later, stays the operator's."""
     # Debian's maintainer script rewrites a plain assignment to ALLOWED_HOSTS at each upgrade.
     text = settings_file.emit(_settings(site, node), annotated=("ALLOWED_HOSTS",))
-    # Django stores an upload before it checks the login. A tmpfs bounds all of them together.
+    # A tmpfs bounds all uploads together.
     limit_mib = settings.spec_of(site.cluster).dashboard_upload_mib
     clear = " ".join(site.release.command(_MANAGE, "clearsessions"))   # Django keeps expired sessions
     limited = replace(HORIZON_WSGI, options={
         "static-map": f"/static={site.release.paths['horizon.static']}", "offload-threads": 1,
-        "unique-cron": f"17 -1 -1 -1 -1 {clear}", "limit-post": limit_mib << 20})
+        "unique-cron": f"17 -1 -1 -1 -1 {clear}", "limit-post": limit_mib << 20, "pythonpath": _OWN_FILES})
     return (
         NodeFile(CONFIG, text.encode(), 0o640, "root", "horizon", secret=True),
         NodeFile(UWSGI, uwsgi.emit(site, node, limited)),
+        script("api", UPLOAD_HANDLER, 0o644),
         *_heat_settings(site.cluster),
         *((script("api", RC_TEMPLATE, 0o644),) if _needs_rc_template(site.cluster) else ()),
         units.unit_file(site, UNIT, "horizon", "OpenStack Dashboard",
@@ -95,9 +97,11 @@ def _settings(site: Site, node: Node) -> dict[str, object]:
         "OPENSTACK_ENDPOINT_TYPE": "internalURL",
         "DEFAULT_SERVICE_REGIONS": {"*": spec.region},
         **_logins(site),
-        **({"ADD_TEMPLATE_DIRS": [_TEMPLATES], "OPENRC_CUSTOM_TEMPLATE": _RC_NAME}
+        **({"ADD_TEMPLATE_DIRS": [_OWN_FILES], "OPENRC_CUSTOM_TEMPLATE": _RC_NAME}
            if _needs_rc_template(cluster) else {}),
         **({"OPENSTACK_CINDER_FEATURES": {"enable_backup": True}} if spec.volume_backups else {}),
+        "FILE_UPLOAD_HANDLERS": ["django.core.files.uploadhandler.MemoryFileUploadHandler",
+                                 "horizon_uploads.AfterLogin"],
         "FILE_UPLOAD_TEMP_DIR": _UPLOADS,
         "TIME_ZONE": "UTC",
         "LOGGING": {
