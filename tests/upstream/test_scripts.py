@@ -49,11 +49,17 @@ def test_every_services_purge_succeeds_and_removes_old_rows(sandbox: Sandbox) ->
     sandbox.run(*FERNET_SETUP)
     sandbox.insert("nova.instances", uuid="old", deleted=1, deleted_at=LONG_AGO)
     sandbox.insert("cinder.backups", id="old", deleted=1, deleted_at=LONG_AGO)
+    for name, status, updated in (("old", "DELETED", LONG_AGO), ("recent", "DELETED", "2100-01-01"),
+                                  ("used", "ACTIVE", LONG_AGO)):
+        sandbox.insert("octavia.load_balancer", id=name, provisioning_status=status, updated_at=updated,
+                       operating_status="OFFLINE")
+        sandbox.insert("octavia.vip", load_balancer_id=name)
     said = sandbox.run("sh", "/source/fournines/layers/api/node/purge_deleted_rows", *purge._SERVICES,
                        env={"KEEP_DAYS": "90"})
     assert [name for name in purge._SERVICES if f"{name}: purged" not in said] == []
     for table in ("nova.instances", "nova.shadow_instances", "cinder.backups"):
         assert sandbox.sql(f"SELECT id FROM {table}") == []
+    assert sandbox.sql("SELECT id FROM octavia.load_balancer ORDER BY id") == [("recent",), ("used",)]
 
 
 DELETE_HOST = """

@@ -32,7 +32,7 @@ OWN_FILE = "/etc/default/fournines-purge"
 _KEY = "layers.api.keep_deleted_days"
 _NO_OWN_FILE = Fact(OWN_PERIOD, "exists", desired=False)
 # Nova is last, because its first run may use up the time. It commits in batches, and the next run continues.
-_SERVICES = ("keystone", "glance", "cinder", "heat", "masakari", "aodh", "barbican", "nova")
+_SERVICES = ("keystone", "glance", "cinder", "heat", "masakari", "aodh", "barbican", "octavia", "nova")
 _TURN_HOURS = 2
 
 
