@@ -1,13 +1,14 @@
-"""What Fournines changes in the programs of 2026.2. Each test shows that the stock program needs it."""
+"""What Fournines changes in upstream's programs. Each test shows that the stock program needs it."""
 
 from __future__ import annotations
 
 import pytest
 
 from fournines.distros import Patch
+from fournines.layers.api.services.dns import designate
 
 COVERS = ("layers/compute/node/nova_compute.py", "layers/api/node/ceilometer_polling.py",
-          "layers/api/node/octavia_providers.py")
+          "layers/api/node/octavia_providers.py", "layers/api/node/designate_central.py")
 NOVA = """
 import os, threading
 os.environ["OS_NOVA_DISABLE_EVENTLET_PATCHING"] = "false"
@@ -86,3 +87,36 @@ def test_a_patch_removes_its_fault(sandbox, patch, program, ours, stock, fault):
     outcomes = [sandbox.python(program.format(module=module)).split()[-1]
                 for module in (stock, f"fournines.layers.{ours}")]
     assert outcomes == [fault, "works"]
+
+
+DESIGNATE = """
+import os, sys
+from pathlib import Path
+from {module} import main
+from designate import coordination, rpc
+
+get_server, served = rpc.get_server, []
+rpc.get_server = lambda *arguments: served.append(os.getpid()) or get_server(*arguments)
+
+def connect(self):
+    Path("/tmp/outcome").write_text("works" if served == [os.getpid()] else "another process")
+    os.kill(parent, 9)
+    os._exit(0)
+
+coordination.Coordination.start, parent, sys.argv = connect, os.getpid(), ["designate-central"]
+main()
+"""
+
+
+def test_the_process_of_designate_that_takes_requests_has_the_locks(sandbox, everything):
+    def outcome(module):
+        said = sandbox.run("sh", "-c", "rm -f /tmp/outcome; timeout 200 python -B - 2>&1; true",
+                           stdin=DESIGNATE.format(module=module), env={"PYTHONPATH": "/source"})
+        return sandbox.path("/tmp/outcome").read_text() if sandbox.path("/tmp/outcome").exists() else said
+
+    sandbox.write(designate.CONFIG,
+                  sandbox.path(designate.CONFIG).read_text() + "[service:central]\nworkers = 1\n")
+    paths = [file.path for file in everything.blueprint_with_placeholders().files["ctl1"]]
+    is_patched = "/usr/lib/fournines/bin/designate-central" in paths
+    assert outcome("designate.cmd.central") == ("another process" if is_patched else "works")
+    assert outcome("fournines.layers.api.node.designate_central") == "works"

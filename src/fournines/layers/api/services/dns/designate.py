@@ -22,7 +22,7 @@ from fournines.layers.api.services.dns import bind
 from fournines.layers.api.services.service import ApiRecords, ApiService, Database, Endpoint
 from fournines.layers.api.services.work import others
 from fournines.layers.layer import Site
-from fournines.layers.shipped_library import script
+from fournines.layers.shipped_library import launcher, script
 
 UNIT, CENTRAL_UNIT = "designate-api.service", "designate-central.service"
 CONFIG, CENTRAL_CONFIG = "/etc/designate/designate.conf", "/etc/designate/fournines-central.conf"
@@ -50,13 +50,23 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
                         uwsgi.command(UWSGI, site.distribution.layout), port=PORT),
         *(units.companion_file(site, f"designate-{daemon}.service", "designate", f"OpenStack DNS {daemon}",
                                _command(site, daemon)) for daemon in _DAEMONS),
+        *_central_launcher(site),
         script("api", units.WHILE_LOCKED),
         *bind.files(site, node),
     )
 
 
+def _central_launcher(site: Site) -> tuple[NodeFile, ...]:
+    """Later versions need none."""
+    wheels = site.release.environment
+    is_needed = wheels and wheels.wheel("designate").version.startswith("22.")
+    return (launcher("api", site.release.program("designate-central")),) if is_needed else ()
+
+
 def _command(site: Site, daemon: str) -> tuple[str, ...]:
-    command = (site.release.program(f"designate-{daemon}"), f"--config-file={CONFIG}")
+    ours = _central_launcher(site) if daemon == "central" else ()
+    command = (ours[0].path if ours else site.release.program(f"designate-{daemon}"),
+               f"--config-file={CONFIG}")
     if daemon == "producer":
         return (*units.while_locked(site, "designate", "designate-producer"), *command)
     return (*command, f"--config-file={CENTRAL_CONFIG}") if daemon == "central" else command
