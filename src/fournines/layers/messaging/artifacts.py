@@ -6,6 +6,7 @@ and its tools therefore get their own hosts table, Erlang's inetrc.
 
 from __future__ import annotations
 
+from dataclasses import replace
 from ipaddress import IPv4Address
 
 from fournines.artifacts import environment, erlang, rabbitmq, systemd
@@ -44,6 +45,9 @@ DISTRIBUTION_TLS = "/etc/rabbitmq/inter_node_tls.config"
 RELAY_UNIT, RELAY_PORT = "fournines-erl-call-relay.service", 25671
 RELAY = "/usr/lib/fournines/erl_call_relay.py"
 RELAY_FILES = (f"/etc/systemd/system/{RELAY_UNIT}", RELAY)
+HEAT_QUEUES = rabbitmq.Policy("fournines-heat", r"^(engine_worker|heat-engine-listener)\.[0-9a-f-]{36}$",
+                              {"expires": 3_600_000})
+"""An engine has a new ID at each start, and leaves its two queues behind. They go after an unused hour."""
 
 _IPPROTO_TCP, _TCP_USER_TIMEOUT = 6, 18     # netinet/in.h, linux/tcp.h
 LOAD_TABLES_ATTEMPTS, LOAD_TABLES_S = 10, 30.0
@@ -69,10 +73,17 @@ def replicas(members: int) -> int:
     return min(members, 5)
 
 
+def definitions(site: Site, queue_type: str = "quorum") -> bytes:
+    """The accounts and policies that a broker loads at its start."""
+    found = site_definitions(site, queue_type)
+    if any(each.user == "heat" for each in site.exchange.broker_accounts):
+        found = replace(found, policies=(*found.policies, HEAT_QUEUES))
+    return rabbitmq.emit_definitions(found).encode()
+
+
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     """Everything that the broker on ``node`` reads."""
     spec = site.cluster.spec(MessagingSpec) or MessagingSpec()
-    accounts = rabbitmq.emit_definitions(site_definitions(site))
     return (
         NodeFile(COOKIE, site.secret(COOKIE_SECRET).encode(), 0o400, "rabbitmq", "rabbitmq", secret=True),
         NodeFile(CONFIG, rabbitmq.emit(_config(site, node, spec)).encode()),
@@ -80,7 +91,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
         NodeFile(ENVIRONMENT, environment.emit(_environment(site, node, spec)).encode()),
         NodeFile(INETRC, _inetrc(site).encode()),
         *(NodeFile(path, b"[rabbitmq_prometheus].\n") for path in plugin_files(site)),
-        NodeFile(DEFINITIONS, accounts.encode(), 0o640, "root", "rabbitmq", secret=True),
+        NodeFile(DEFINITIONS, definitions(site), 0o640, "root", "rabbitmq", secret=True),
         NodeFile(BROKER_DROP_IN, systemd.emit(_broker_drop_in(site)).encode()),
         *(script("zed", path, 0o644) for path in patches(site)),
         NodeFile(EPMD_DROP_IN, systemd.emit(_epmd_drop_in(node)).encode()),

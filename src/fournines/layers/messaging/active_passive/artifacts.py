@@ -8,7 +8,6 @@ from fournines.blueprint.volumes import given_to
 from fournines.cluster.topology import Cluster, Vip
 from fournines.distros import Patch
 from fournines.layers.layer import Site
-from fournines.layers.messaging.accounts import site_definitions
 from fournines.layers.messaging.artifacts import (
     ADVANCED,
     BROKER_DROP_IN,
@@ -23,6 +22,7 @@ from fournines.layers.messaging.artifacts import (
     LOAD_CODE,
     PORT,
     WRITTEN,
+    definitions,
     evaluating,
 )
 from fournines.layers.messaging.spec import MessagingSpec
@@ -55,13 +55,12 @@ def vip_of(cluster: Cluster, spec: MessagingSpec) -> Vip:
 
 def files(site: Site, spec: MessagingSpec) -> tuple[NodeFile, ...]:
     """Everything that the broker reads."""
-    accounts = rabbitmq.emit_definitions(site_definitions(site, "classic"))
     return (
         NodeFile(COOKIE, site.secret(COOKIE_SECRET).encode(), 0o400, "rabbitmq", "rabbitmq", secret=True),
         NodeFile(CONFIG, rabbitmq.emit(_config(site, spec)).encode()),
         NodeFile(ADVANCED, erlang.emit(_advanced()).encode()),
         NodeFile(ENVIRONMENT, environment.emit(_environment(spec)).encode()),
-        NodeFile(DEFINITIONS, accounts.encode(), 0o640, "root", "rabbitmq", secret=True),
+        NodeFile(DEFINITIONS, definitions(site, "classic"), 0o640, "root", "rabbitmq", secret=True),
         NodeFile(BROKER_DROP_IN, systemd.emit(_broker_drop_in(site)).encode()),
         NodeFile(EPMD_DROP_IN, systemd.emit(_epmd_drop_in()).encode()),
         script("messaging", CODE_SCRIPT),
