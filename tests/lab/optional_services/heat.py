@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import itertools
+from collections.abc import Callable
 
 from lab.conftest import on
 from lab.controlplane import ControlPlane
@@ -34,12 +35,13 @@ _WORKING = ("SELECT stack.name, host FROM service JOIN resource USING (engine_id
 _POST = 'curl --silent --cacert "$OS_CACERT" --output /dev/null --write-out "%{http_code}" -X POST "$0"'
 
 
-def use(plane: ControlPlane, name: str) -> None:
+def use(plane: ControlPlane, name: str, meanwhile: Callable[[], None] = lambda: None) -> None:
     """Create a stack of networks, and scale it through a signed URL. That takes the CloudFormation API, a
     user in Heat's domain and a trust."""
     (template := plane.file.parent / "scaling.yaml").write_text(SCALING.replace("NAME", f"stack-{name}"))
     openstack(plane, f"stack create --template {template} --wait {name}")
     url = shown(plane, f"stack output show {name} url")["output_value"]
+    meanwhile()
     assert client(plane, "sh", "-c", _POST, url.replace("Signature=", "Signature=x")) == "403"
     assert client(plane, "sh", "-c", _POST, url) == "200"
     eventually(lambda: len(shown(plane, f"network list --name stack-{name}")) == 2, "the group did not grow")

@@ -10,10 +10,11 @@ from dataclasses import dataclass
 import pytest
 
 from lab.cloud import create_instance
+from lab.conftest import on
 from lab.controlplane import ControlPlane
 from lab.optional_services import heat, octavia, web
 from lab.optional_services.browser import Browser
-from lab.optional_services.client import eventually, shown, tempest_passes
+from lab.optional_services.client import client, eventually, shown, tempest_passes
 
 pytestmark = [pytest.mark.on_lab("optional-services"), pytest.mark.destroys_lab]
 each_service = pytest.mark.parametrize("service", [octavia, heat],
@@ -53,6 +54,30 @@ def test_use(plane: ControlPlane, service) -> None:
 
 def test_the_dashboard_lists_the_instance(plane: ControlPlane, window: Browser) -> None:
     assert web.list_instances(plane, window, "healthy") == web.vip_holder(plane)
+
+
+def test_the_dashboard_reads_an_upload_only_after_a_login(plane: ControlPlane, window: Browser) -> None:
+    """The form's token follows the file, so Django accepts the request only if it has read the file."""
+    token = "x" * 32
+    (upload := plane.file.parent / "upload").write_bytes(bytes(3 << 20))
+    script = (f'curl -so /dev/null -w "%{{http_code}}" --cacert "$OS_CACERT" -b "csrftoken={token}$0" '
+              f"-e {web.INSTANCES} -F file=@{upload} -F csrfmiddlewaretoken={token} "
+              f"https://{web.NAME}/i18n/setlang/ || true")
+    assert client(plane, "sh", "-c", script, f"; sessionid={window.session_id()}") == "302"
+    assert client(plane, "sh", "-c", script, "") != "302"
+
+
+def test_the_queues_of_heats_engines_expire(plane: ControlPlane) -> None:
+    queues = on(plane.lab, "ctl1", "rabbitmqctl", "--silent", "list_queues", "name", "policy").splitlines()
+    assert {line.split()[-1] for line in queues if line.startswith("engine_worker.")} == {"fournines-heat"}
+
+
+def test_heats_trusts_outlast_a_rotation_of_its_passwords(plane: ControlPlane) -> None:
+    def rotate() -> None:
+        done = plane.run("rotate", "accounts", "--yes", timeout_s=1800.0)
+        assert done.code == 0, done.out + done.err
+
+    heat.use(plane, "rotated", meanwhile=rotate)
 
 
 def test_a_spice_console_opens(plane: ControlPlane, window: Browser) -> None:

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 import pytest
 
+from lab.conftest import on
 from lab.controlplane import EXAMPLE, ControlPlane, up_and_applied
 from lab.optional_services import telemetry, web
 from lab.optional_services.client import eventually, shown, tempest_passes
@@ -30,6 +31,17 @@ def test_a_second_apply_has_nothing_to_do(plane: ControlPlane) -> None:
 
 def test_samples_arrive_and_alarms_fire(plane: ControlPlane) -> None:
     telemetry.use(plane, "healthy")
+
+
+def test_samples_arrive_after_a_rotation_of_the_passwords(plane: ControlPlane) -> None:
+    done = plane.run("rotate", "accounts", "--only", "telemetry", "--yes", timeout_s=1800.0)
+    assert done.code == 0, done.out + done.err
+    telemetry.use(plane, "rotated")
+
+
+def test_the_notifier_reaches_the_broker_through_its_guard(plane: ControlPlane) -> None:
+    queues = on(plane.lab, "ctl1", "rabbitmqctl", "--silent", "list_queues", "name", "consumers")
+    assert "alarming.sample\t3" in queues.splitlines()
 
 
 def test_aodh_replaces_dead_connections(plane: ControlPlane) -> None:

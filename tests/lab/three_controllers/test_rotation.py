@@ -32,6 +32,15 @@ def test_no_request_fails_during_a_rotation(plane: ControlPlane) -> None:
     plane.assert_no_plan()
 
 
+def test_the_drills_work_with_new_passwords(plane: ControlPlane) -> None:
+    old = plane.secrets()["api.drills"]
+    done = plane.run("rotate", "accounts", "--yes")
+    assert done.code == 0, done.out + done.err
+    assert plane.secrets()["api.drills"] != old
+    assert not any(plane.under_load("sleep 5").values())
+    plane.assert_no_plan()
+
+
 @pytest.mark.only_on(RELEASES[0])
 def test_a_killed_rotation_leaves_a_working_cluster_and_is_finished(plane: ControlPlane) -> None:
     before = users(plane)

@@ -27,18 +27,36 @@ from fournines.cluster.tls import authority
 from fournines.engine.compile import compile
 from fournines.errors import Refused
 from fournines.layers import LAYERS, tls
-from fournines.layers.api.records import rotated_users
+from fournines.layers.api.records import DRILL_SECRET, rotated_users
+from fournines.layers.api.services import heat
 from fournines.layers.api.services.keystone import FERNET_SECRET
+from fournines.layers.api.services.telemetry import aodh, ceilometer_agents
 from fournines.layers.database import DRILL
 from fournines.layers.host import expiry
 from fournines.layers.layer import Site
 from fournines.layers.membership.fencing import KEY_SECRET
+from fournines.layers.messaging.accounts import DRILL_ACCOUNT
+
+FIXED_ACCOUNTS = {"drills": (DRILL_SECRET, DRILL.secret, DRILL_ACCOUNT.secret),
+                  "heat": (heat.IDENTITY_SECRET, heat.STACK_DOMAIN.secret),
+                  "telemetry": (aodh.IDENTITY_SECRET, ceilometer_agents.SERVICE.identity_secret)}
+"""The passwords of the users that cannot alternate between two names, because records refer to them."""
+_MEANWHILE = {"drills": "a drill that is running fails",
+              "heat": "until Heat has restarted, it refuses requests, and stacks that are in progress fail",
+              "telemetry": "until Aodh and Ceilometer have restarted, alarms wait and samples are lost"}
 
 
 def rotate_passwords(only: Collection[Accounts] = (), *, on_lab: bool = False) -> Operation:
     """Move every service to new accounts, or only to those of the kinds in ``only``."""
     kinds = [kind for kind in Accounts if kind in only or not only]
     return Operation("rotate passwords", partial(_password_stages, kinds, bool(only), on_lab))
+
+
+def rotate_accounts(only: Collection[str] = (), *, on_lab: bool = False) -> Operation:
+    """Change the passwords of ``FIXED_ACCOUNTS``, or only of those in ``only``. The users keep their IDs."""
+    name = " --only ".join(("rotate accounts", *sorted(set(only))))
+    return Operation(name, partial(_account_stages, only, on_lab),
+                     "Change these passwords? The old ones stop working before their services restart")
 
 
 def rotate_corosync_key() -> Operation:
@@ -150,6 +168,32 @@ def _store(context: Context, state: rotation.Rotation, passwords: Mapping[str, s
                        **{name: (SecretKind.PASSWORD, value) for name, value in passwords.items()}})
 
 
+def fixed_accounts(site: Site) -> dict[str, list[str]]:
+    """Those of ``FIXED_ACCOUNTS`` that the cluster has. On Zed, Ceilometer's user alternates."""
+    has = site.secrets.keys() - service_accounts(site)[Accounts.KEYSTONE].keys()
+    return {kind: found for kind, names in FIXED_ACCOUNTS.items()
+            if (found := [name for name in names if name in has])}
+
+
+async def _account_stages(only: Collection[str], on_lab: bool, context: Context) -> Sequence[Stage]:
+    if on_lab:
+        refuse_shared_lab(context.opened)
+    present = fixed_accounts(context.site)
+    kinds = sorted(set(only or present or FIXED_ACCOUNTS))
+    if missing := [kind for kind in kinds if kind not in present]:
+        raise Refused(f"the cluster {context.opened.cluster.name} has no account of {missing[0]}",
+                      hint="see api: services: in the cluster file")
+    await context.skip_lost_computes("They get the new passwords with the next apply")
+    for kind in kinds:
+        context.notice(_MEANWHILE[kind])
+    names = [name for kind in kinds for name in present[kind]]
+    install = Apply(f"set the passwords{_restarts(context, names)}")
+    if await _is_generated(context, names):
+        return [install]
+    return [Local(f"generate new passwords for {', '.join(kinds)}",
+                  partial(_replace, SecretKind.PASSWORD, names)), install]
+
+
 async def _corosync_stages(context: Context) -> Sequence[Stage]:
     cluster = context.opened.cluster
     if "membership" not in cluster.layers:
@@ -159,7 +203,7 @@ async def _corosync_stages(context: Context) -> Sequence[Stage]:
     install = Apply("write the key on every member, and reload Corosync")
     if await _is_generated(context, (KEY_SECRET,)):
         return [install]
-    return [Local("generate a new key", _new_corosync_key), install]
+    return [Local("generate a new key", partial(_replace, SecretKind.COROSYNC_KEY, (KEY_SECRET,))), install]
 
 
 async def _is_generated(context: Context, names: Sequence[str]) -> bool:
@@ -174,9 +218,8 @@ async def _is_generated(context: Context, names: Sequence[str]) -> bool:
     return False
 
 
-async def _new_corosync_key(context: Context) -> None:
-    need = SecretNeed(KEY_SECRET, SecretKind.COROSYNC_KEY)
-    context.store.put({need.name: (need.kind, generate(need))})
+async def _replace(kind: SecretKind, names: Collection[str], context: Context) -> None:
+    context.store.put({name: (kind, generate(SecretNeed(name, kind))) for name in names})
 
 
 async def _fernet_stages(install: bool, context: Context) -> Sequence[Stage]:

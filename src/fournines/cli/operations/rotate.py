@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from enum import StrEnum
 from pathlib import Path
 from typing import Annotated
 
@@ -26,6 +27,14 @@ Install = Annotated[bool, typer.Option(
     "--apply", help="Also install them on the nodes, after asking. The cluster must be healthy.")]
 
 
+class FixedAccounts(StrEnum):
+    """The choices of ``rotate accounts``."""
+
+    DRILLS = "drills"
+    HEAT = "heat"
+    TELEMETRY = "telemetry"
+
+
 def add_to(rotating: typer.Typer) -> None:
     """Register the commands."""
     rotating.command()(fernet)
@@ -33,6 +42,7 @@ def add_to(rotating: typer.Typer) -> None:
     rotating.command()(public_certificate)
     rotating.command()(ca)
     rotating.command()(passwords)
+    rotating.command()(accounts)
     rotating.command()(admin)
     rotating.command()(corosync)
 
@@ -49,8 +59,8 @@ def passwords(
 
     Each service moves between two user names, such as `glance` and `glance-alt`. The new accounts are
     created, the services restart on one node at a time, and the old accounts are removed. An interrupted
-    rotation continues when repeated. Fournines's own Keystone account is included. The passwords of the
-    administrator (see `rotate admin`) and of drills stay.
+    rotation continues when repeated. Fournines's own Keystone account is included. For the other users,
+    see `rotate accounts` and `rotate admin`.
 
     Examples: `fournines rotate passwords --dry-run` · `fournines rotate passwords --only database`
     """
@@ -59,6 +69,29 @@ def passwords(
 
     opened = open_for_restarts(file, work_timeout)
     return run_operation(opened, rotate_passwords(only or (), on_lab=is_lab(opened, via)), dry_run=dry_run,
+                         as_json=as_json, via=via, ssh_config=ssh_config, verbose=verbose, yes=yes)
+
+
+def accounts(
+    file: MaybeFile = None,
+    only: Annotated[list[FixedAccounts] | None, typer.Option(
+        "--only", help="Rotate only these accounts. May be repeated.")] = None,
+    dry_run: DryRun = False, as_json: JsonOperation = False, via: ViaOption = Via.AUTO,
+    ssh_config: SshConfig = None, verbose: Verbose = False, yes: Yes = False,
+    work_timeout: WorkTimeout = None,
+) -> int:
+    """Change the passwords of the drills, and the Keystone passwords of Heat, Aodh and Ceilometer.
+
+    Records such as the trusts of stacks refer to these users, so each keeps its name. Heat and Telemetry do
+    not work until they have restarted. The other services keep serving.
+
+    Examples: `fournines rotate accounts --dry-run` · `fournines rotate accounts --only drills`
+    """
+    from fournines.api.operations.rotation import rotate_accounts
+    from fournines.cli.operations.run import run_operation
+
+    opened = open_for_restarts(file, work_timeout)
+    return run_operation(opened, rotate_accounts(only or (), on_lab=is_lab(opened, via)), dry_run=dry_run,
                          as_json=as_json, via=via, ssh_config=ssh_config, verbose=verbose, yes=yes)
 
 

@@ -191,7 +191,7 @@ class ApiService:
     identity_secret: str = ""
     """The name of the secret with its Keystone password. Empty if it has no Keystone user."""
     keeps_user: bool = False
-    """Whether records refer to that user's ID, as trusts do. Its password is then left out of rotations."""
+    """Whether records refer to that user's ID, as trusts do. Its password then changes in place."""
     role: str = "service"
     """The role of that user on the project ``service``."""
     project: str = ""
