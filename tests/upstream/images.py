@@ -56,7 +56,7 @@ def _recipe(platform: Platform) -> Recipe:
     distro, environment = platform.distro, platform.release.environment
     assert environment
     return replace(recipe_for(distro, archives(distro.codename)), packages=_PACKAGES, unwanted=(), files=(),
-                   environment=environment.root, parts=_PARTS)
+                   environment=environment.root, parts=(*_PARTS, "gnocchi"))   # its schema needs Ceph
 
 
 def _configuration() -> dict[str, str]:

@@ -11,13 +11,14 @@ from fournines.api.context import Opened
 from fournines.artifacts import ini
 from fournines.blueprint.files import NodeFile
 from fournines.layers.api.services import glance, heat, masakari, swift
-from fournines.layers.api.services.telemetry import aodh, ceilometer_agents
+from fournines.layers.api.services.telemetry import aodh, ceilometer_agents, gnocchi
 from fournines.layers.api.services.variants import glance_rbd
 from fournines.layers.swift.artifacts import RINGS_SCRIPT
 from upstream.sandbox import Sandbox
 
 COVERS = ("layers/api/node/aodh_ownership.py", "layers/api/node/heat_ec2token.py",
           "layers/api/node/alarm_guard.py", "layers/api/node/glance_locations.py",
+          "layers/api/node/gnocchi_read_only.py",
           "layers/api/node/masakari_evacuate.py", "layers/api/node/polling_guard",
           "layers/swift/node/swift_default_quota.py", "layers/swift/node/swift_rings.py")
 # Nothing listens there.
@@ -294,3 +295,35 @@ def test_swifts_proxy_starts_with_our_rings_and_enforces_the_default_quota(
     assert json.loads(rings("handoffs", node)) == {"partitions": 0}
     assert result(sandbox, swift.FILTERS, SWIFT) == {"health": 200, "default 10": 201, "default 11": 413,
                                                      "own 11": 201}
+
+
+GNOCCHI = """
+from unittest import mock
+from webob import Request, Response
+from gnocchi import service
+from gnocchi.rest import app
+# In place of Keystone's check, and of the API with its database and Ceph.
+mock.patch("keystonemiddleware.auth_token.filter_factory", lambda *_, **__: lambda inner: inner).start()
+mock.patch.object(app, "_setup_app", lambda root, **_: Response(root)).start()
+application = app.load_app(service.prepare_service([]))
+found = [Request.blank(path, method=method, headers={"X-Roles": roles}).get_response(application).status_code
+         for roles, method, path in REQUESTS]
+"""
+
+
+def test_only_administrators_store_anything_in_gnocchi(sandbox: Sandbox,
+                                                       rendered: dict[str, NodeFile]) -> None:
+    install(sandbox, rendered, gnocchi.PASTE, gnocchi.FILTERS + "/")
+    sandbox.write(gnocchi.CONFIG, f"[api]\nauth_mode = keystone\npaste_config = {gnocchi.PASTE}\n"
+                                  "[indexer]\nurl = mysql://unused\n")
+    expected = {
+        ("", "GET", "/"): 200, ("", "GET", "/healthcheck"): 200,
+        ("member", "GET", "/v1/metric"): 200, ("member", "POST", "/v1/search/resource/generic"): 200,
+        ("member", "POST", "/v1/aggregates"): 200, ("member", "DELETE", "/v1/metric/own"): 200,
+        ("member", "POST", "/v1/metric"): 403, ("member", "GET", "/v1/metric?_method=post"): 403,
+        ("service", "POST", "/v1/batch/resources/metrics/measures?create_metrics=true"): 403,
+        ("member,admin", "POST", "/v1/metric"): 200}
+
+    found = result(sandbox, gnocchi.FILTERS, GNOCCHI.replace("REQUESTS", repr(list(expected))))
+
+    assert dict(zip(expected, found, strict=True)) == expected

@@ -56,6 +56,8 @@ DEFAULTS = (
     Default((*_API, "scratch"), _scratch, "an image that does not fit cannot be imported or converted"),
     Default((*_API, "alarm_receivers"), lambda data: [] if "aodh" in _services(data) else None,
             "alarms reach no private address, except floating IPs", former=["0.0.0.0/0"]),
+    Default((*_API, "tenant_metrics"), lambda data: False if "gnocchi" in _services(data) else None,
+            "only administrators store resources, metrics and measures in Gnocchi", former=True),
     Default((*_API, "openid_connect", "membership_days"),
             lambda data: 1 if at(data, *_API, "openid_connect") else None,
             "application credentials lose their groups' roles one day after their user's last login",

@@ -43,6 +43,7 @@ _PROVIDER = disruptive("its users can no longer log in, but their application cr
 _S3 = disruptive("S3 clients are refused", case=REMOVED)
 _NAME_SERVERS = disruptive("the NS records of all zones change", "update the delegations in the parent zones")
 _RECEIVERS = disruptive("alarms no longer reach those addresses", case=SHRINKS)
+_OWN_METRICS = disruptive("tenants can no longer add measures to their own metrics", case=REMOVED)
 _PURGED = disruptive("the next purge removes for good the rows that were deleted longer ago, and usage "
                      "reports then omit them", case=Case(
                          "setting or lowering it", lambda edit: 0 < edit.after < (edit.before or math.inf)))
@@ -70,6 +71,7 @@ class ApiSettings:
     name_servers: Annotated[tuple[str, ...], _NAME_SERVERS] = ()
     web_download_hosts: Harmless[tuple[str, ...]] = ()
     alarm_receivers: Annotated[tuple[str, ...], _RECEIVERS] = ()
+    tenant_metrics: Annotated[bool, _OWN_METRICS] = False
     standard_flavors: Harmless[bool] = False
     flavors: Harmless[Mapping[str, Flavor]] = field(default_factory=dict)
     images: Harmless[Mapping[str, Image]] = field(default_factory=dict)

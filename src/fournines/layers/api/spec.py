@@ -26,7 +26,8 @@ else:
 ONCE_ONLY = ("ceilometer-central",)   # two instances would record every sample twice
 _SERVICE_OF = {"volume_backends": "cinder", "volume_backups": "cinder", "availability_zones": "nova",
                "s3": "swift", "name_servers": "designate", "web_download_hosts": "glance",
-               "alarm_receivers": "aodh", "standard_flavors": "nova", "flavors": "nova", "images": "glance"}
+               "alarm_receivers": "aodh", "tenant_metrics": "gnocchi",
+               "standard_flavors": "nova", "flavors": "nova", "images": "glance"}
 _MOST_DAYS = 18250   # Cinder refuses an age that reaches back before 1970
 _HOST_PATTERN = r"[a-z0-9]([a-z0-9.-]*[a-z0-9])?"
 _RETIRED = disruptive("its API and daemons stop, and it leaves the catalog. Its data stay",
@@ -57,6 +58,8 @@ class ApiSpec(ApiSettings):
     web-download is off. Glance does not limit the size of such an image, so list only hosts that you trust.
     alarm_receivers: the private IPv4 addresses and networks to which Aodh posts tenants' alarms, besides
     floating IPs and public addresses.
+    tenant_metrics: let tenants store their own resources, metrics and measures in Gnocchi. It has no quota,
+    so one tenant can then fill the database and Ceph.
     standard_flavors: create the standard flavors of the Sovereign Cloud Stack. flavors: further flavors, by
     name. images: public images, by name. apply creates those that are missing, and deletes none.
     quotas: default quotas for the services that have none. scratch: bound the space that imports and

@@ -18,13 +18,16 @@ from fournines.layers.api import settings, units, uwsgi
 from fournines.layers.api.services.logins import compute_user
 from fournines.layers.api.services.service import ApiService, Database, Endpoint
 from fournines.layers.layer import Site
+from fournines.layers.shipped_library import script
 
 UNIT, WORKER_UNIT = "gnocchi-api.service", "gnocchi-metricd.service"
 CONFIG, UWSGI = "/etc/gnocchi/gnocchi.conf", "/etc/gnocchi/fournines-uwsgi.ini"
 POLICY_DIRECTORY = "/etc/gnocchi/policy.d"
+PASTE, FILTERS = "/etc/gnocchi/fournines-paste.ini", "/usr/lib/fournines/gnocchi"
 PORT = 8041
 IDENTITY_SECRET = oslo.identity_secret("gnocchi")
-GNOCCHI_WSGI = uwsgi.Application("gnocchi", "gnocchi-api", "", PORT, threads=4)
+GNOCCHI_WSGI = uwsgi.Application("gnocchi", "gnocchi-api", "", PORT, threads=4,
+                                 options={"pythonpath": FILTERS})
 CEPH_USER = RbdClient("gnocchi", ("metrics",), (), "gnocchi")
 _POLICIES = "/v1/archive_policy"
 # The workers visit every sack for each pass. The default of 32768 is for clouds with millions of metrics.
@@ -45,6 +48,8 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     return (
         NodeFile(CONFIG, ini.emit(_config(site)).encode(), 0o640, "root", "gnocchi", secret=True),
         NodeFile(UWSGI, uwsgi.emit(site, node, GNOCCHI_WSGI)),
+        NodeFile(PASTE, ini.emit(_pipeline(site)).encode()),
+        script("api", f"{FILTERS}/gnocchi_read_only.py", 0o644),
         NodeFile(f"{POLICY_DIRECTORY}/fournines.yaml", oslo.policy_text(_RULES)),
         units.unit_file(site, UNIT, "gnocchi", "Gnocchi API", uwsgi.command(UWSGI, site.distribution.layout),
                         port=PORT),
@@ -53,11 +58,28 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     )
 
 
+def _pipeline(site: Site) -> ini.Document:
+    """Gnocchi's own pipeline, with our filter after the login."""
+    read_only = "" if settings.spec_of(site.cluster).tenant_metrics else "read_only "
+    application = {"paste.app_factory": "gnocchi.rest.app:app_factory"}
+    project = {"oslo_config_project": "gnocchi"}
+    return ini.paste({
+        "composite:gnocchi+keystone": {"use": "egg:Paste#urlmap", "/": "versions", "/v1": "v1",
+                                       "/healthcheck": "healthcheck"},
+        "pipeline:v1": {"pipeline": f"authtoken {read_only}gnocchiv1"},
+        "app:versions": {**application, "root": "gnocchi.rest.api.VersionsController"},
+        "app:gnocchiv1": {**application, "root": "gnocchi.rest.api.V1Controller"},
+        "app:healthcheck": {"use": "egg:oslo.middleware#healthcheck", **project},
+        "filter:authtoken": {"use": "egg:keystonemiddleware#auth_token", **project},
+        "filter:read_only": {"paste.filter_factory": "gnocchi_read_only:filter_factory"},
+    })
+
+
 def _config(site: Site) -> ini.Document:
     sections = SERVICE.database_sections(site)
     return ini.oslo({
         "DEFAULT": {"coordination_url": settings.coordination_url(site, "gnocchi")},
-        "api": {"auth_mode": "keystone"},
+        "api": {"auth_mode": "keystone", "paste_config": PASTE},
         **sections,
         "indexer": {"url": sections["database"]["connection"]},
         "keystone_authtoken": SERVICE.authtoken(site),
