@@ -20,8 +20,8 @@ from fournines.inventory.variables import Variables
 SERVICES = ("keystone", "glance", "placement", "nova", "neutron", "cinder", "barbican", "designate",
             "octavia", "heat", "horizon", "gnocchi", "aodh", "ceilometer", "masakari")
 """Swift is not among them, because its rings are never guessed."""
-RELEASES = tuple(each.release.name for each in PLATFORMS if each.distribution is PLATFORMS[0].distribution)
-"""Those that an imported file can have. The first is the default."""
+RELEASE = PLATFORMS[0].release.name
+"""An import describes a new cloud, so it has the default release."""
 
 
 @dataclass(slots=True)
@@ -130,8 +130,6 @@ class Deployment:
     """Every ceph.conf that was found. ``ceph_config`` is the one to use."""
     effective: dict[tuple[str, str, str], dict[str, Option]] = field(default_factory=dict)
     """The option that each host ends up with, by its key."""
-    release: str = ""
-    """The release of OpenStack, if the inventory names one of ``RELEASES``."""
     local_disks: bool = False
     volume_backups: bool = False
     distributed_floating_ips: bool = False

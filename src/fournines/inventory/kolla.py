@@ -12,7 +12,7 @@ from fournines.cluster.topology import COMPUTE, CONTROLLER, GATEWAY, INTERNAL, P
 from fournines.errors import FourninesError
 from fournines.inventory.ansible import Inventory, read_inventory
 from fournines.inventory.deployment import (
-    RELEASES,
+    RELEASE,
     SERVICES,
     Certificate,
     Deployment,
@@ -250,8 +250,9 @@ def _services(deployment: Deployment, cloud: Variables) -> None:
     if "neutron" in deployment.services and (agent := cloud.text("neutron_plugin_agent")) != "ovn":
         deployment.note(Topic.FEATURES, cloud.place("neutron_plugin_agent"),
                         f"neutron_plugin_agent {shown(agent)}", "Fournines uses OVN")
-    if str(cloud.raw("openstack_release")) in RELEASES:
-        deployment.release = cloud.text("openstack_release")
+    if (release := cloud.text("openstack_release")) not in ("", RELEASE):
+        deployment.note(Topic.FEATURES, cloud.place("openstack_release"),
+                        f"openstack_release {shown(release)}", f"the new cloud has {RELEASE}")
     deployment.region = cloud.text("openstack_region_name")
     deployment.workers = cloud.text("openstack_service_workers")
     deployment.hypervisor = cloud.text("nova_compute_virt_type") if "nova" in deployment.services else ""

@@ -7,7 +7,6 @@ from pathlib import Path
 
 from fournines.cluster.specs import BACKUP_USER
 from fournines.cluster.topology import COMPUTE, CONTROLLER, GATEWAY, ROLES, STORAGE
-from fournines.distros import platform_of
 from fournines.inventory.addressing import MISSING, Resolver, add_addresses
 from fournines.inventory.customizing import (
     add_certificates,
@@ -16,7 +15,7 @@ from fournines.inventory.customizing import (
     add_options,
     relative,
 )
-from fournines.inventory.deployment import RELEASES, SERVICES, Deployment, ipv4
+from fournines.inventory.deployment import RELEASE, SERVICES, Deployment, ipv4
 from fournines.inventory.notes import Topic
 from fournines.inventory.writer import Outline
 from fournines.layers.api.services import descriptions
@@ -28,7 +27,7 @@ def translate(deployment: Deployment, resolve: Resolver, directory: Path) -> Out
                       "same shape,\nand does not adopt the running one. Review every TODO before the first "
                       "apply.")
     outline.put(("cluster",), "openstack", "choose the name before the first plan")
-    outline.put(("release",), float(deployment.release or RELEASES[0]), "the hosts must run Debian 13")
+    outline.put(("release",), float(RELEASE), "the hosts must run Debian 13")
     outline.put(("recovery", "recover_within"), "30s", "the longest outage after any single failure")
     outline.settings |= {"networks": {}, "vips": {}}
     outline.put(("tls",), {}, "encrypt all traffic; a generated CA issues the missing certificates")
@@ -56,11 +55,6 @@ def _services(deployment: Deployment) -> list[str]:
     if "nova" in services and not _has(deployment, COMPUTE):
         services.remove("nova")
         deployment.note(Topic.FEATURES, "", "service nova lacks a compute host")
-    for name in list(services):
-        if not any((deployment.release or RELEASES[0]) in each.releases for each in descriptions(name)):
-            services.remove(name)
-            deployment.note(Topic.FEATURES, "", f"service {name} on release {deployment.release}",
-                            f"write release: {RELEASES[0]}, and add it to layers.api.services")
     for name in list(services):   # one that is removed here comes before those that need it
         if missing := [each for each in descriptions(name)[-1].needs_services if each not in services]:
             services.remove(name)
@@ -134,8 +128,7 @@ def _layers(outline: Outline, deployment: Deployment, services: list[str], direc
     if "glance" in services:
         outline.put(("layers", "api", "quotas"), {}, "limits for each project's images and other records")
         outline.put(("layers", "api", "scratch"), {}, "bounded room for staged and converted images")
-    if platform_of(deployment.release or RELEASES[0]).release.purges:
-        outline.put(("layers", "api", "keep_deleted_days"), 90, "then deleted resources' rows are purged")
+    outline.put(("layers", "api", "keep_deleted_days"), 90, "then deleted resources' rows are purged")
     if "cinder" in services and deployment.volume_backups:
         outline.put(("layers", "api", "volume_backups"), {}, "in Ceph's pool backups")
     if "designate" in services and (deployment.name_servers or not deployment.has_public_name):
