@@ -46,6 +46,10 @@ def test_samples_arrive_and_alarms_fire(plane: ControlPlane, member: str) -> Non
     telemetry.use(plane, f"at-{datetime.now(UTC):%H%M%S}", f"--os-username {member} --os-password {PASSWORD}")
 
 
+def test_volumes_are_polled(plane: ControlPlane, dashboard_and_telemetry: None) -> None:
+    telemetry.volumes_are_polled(plane)
+
+
 def test_masakari_evacuates_a_compute(plane: ControlPlane) -> None:
     """The test fences and notifies, as Pacemaker does with the layer instances."""
     address = create_instance(plane)

@@ -106,5 +106,5 @@ def test_the_optional_services_have_what_members_need(blueprint, node, path, tex
                                                ("2026.2", "ec2credential")])
 def test_openid_connect_keeps_the_release_s_login_methods(tmp_path, release, last):
     provider = "    openid_connect: {issuer: 'https://login', client_id: cloud}\n    workers:"
-    opened = cloud(tmp_path, "heat", ("release: 2026.1", f"release: {release}"), ("    workers:", provider))
+    opened = cloud(tmp_path, "heat", ("release: 2026.2", f"release: {release}"), ("    workers:", provider))
     assert options(opened.blueprint_with_placeholders(), "ctl1", KEYSTONE)["auth", "methods"].endswith(last)
