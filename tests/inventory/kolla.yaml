@@ -1,7 +1,7 @@
 # Translated from an inventory of kolla-ansible. It describes a new cloud of the same shape,
 # and does not adopt the running one. Review every TODO before the first apply.
 cluster: openstack                  # choose the name before the first plan
-release: 2025.1                     # the hosts must run Debian 13
+release: 2026.2                     # the hosts must run Debian 13
 recovery:
   recover_within: 30s               # the longest outage after any single failure
 networks:
@@ -120,6 +120,7 @@ policies:
 
 # Not translated, services and features:
 #   kolla/globals.yml:23: Octavia's amphora provider: Fournines deploys Octavia with the OVN provider
+#   kolla/globals.yml:3: openstack_release "2025.1": the new cloud has 2026.2
 
 # Not translated, hosts:
 #   kolla/multinode:15: host mon01 is in none of the groups control, compute, network
@@ -127,9 +128,9 @@ policies:
 # Not translated, options, policies and certificates:
 #   kolla/config/glance/ceph.client.glance.keyring: this keyring: copy it to keyrings of layer ceph
 #   kolla/config/nova.conf:4: transport_url in [DEFAULT]: Fournines sets it itself
-#   kolla/config/nova.conf:3: nova 2025.1 has no option no_such_option in [DEFAULT]: for a plugin's option, write {unchecked: VALUE}
-#   kolla/config/nova.conf:11: nova 2025.1 has no section [vendor]: correct it, or write each value of a plugin's section as {unchecked: VALUE}
-#   kolla/config/nova.conf:12: nova 2025.1 has no section [vendor]: correct it, or write each value of a plugin's section as {unchecked: VALUE}
+#   kolla/config/nova.conf:3: nova 2026.2 has no option no_such_option in [DEFAULT]: for a plugin's option, write {unchecked: VALUE}
+#   kolla/config/nova.conf:11: nova 2026.2 has no section [vendor]: correct it, or write each value of a plugin's section as {unchecked: VALUE}
+#   kolla/config/nova.conf:12: nova 2026.2 has no section [vendor]: correct it, or write each value of a plugin's section as {unchecked: VALUE}
 #   kolla/config/nova.conf:15: [neutron] password of nova is a secret, which must not be in the cluster file: write {secret: NAME}, and store config.NAME with fournines import-secrets
 #   the public certificate: cannot read kolla/certificates/haproxy.pem: No such file or directory: give the path of a PEM file, relative to the cluster file
 
