@@ -9,22 +9,25 @@ from __future__ import annotations
 from dataclasses import replace
 
 from fournines.artifacts import ini
-from fournines.artifacts.document import notice
 from fournines.blueprint.contribution import RbdClient
 from fournines.blueprint.files import NodeDirectory, NodeFile
 from fournines.blueprint.requests import Run
 from fournines.cluster.topology import Node
 from fournines.layers import backends, oslo
 from fournines.layers.api import settings, units, uwsgi
+from fournines.layers.api.services.logins import compute_user
 from fournines.layers.api.services.service import ApiService, Database, Endpoint
 from fournines.layers.layer import Site
+from fournines.layers.shipped_library import script
 
 UNIT, WORKER_UNIT = "gnocchi-api.service", "gnocchi-metricd.service"
 CONFIG, UWSGI = "/etc/gnocchi/gnocchi.conf", "/etc/gnocchi/fournines-uwsgi.ini"
 POLICY_DIRECTORY = "/etc/gnocchi/policy.d"
+PASTE, FILTERS = "/etc/gnocchi/fournines-paste.ini", "/usr/lib/fournines/gnocchi"
 PORT = 8041
 IDENTITY_SECRET = oslo.identity_secret("gnocchi")
-GNOCCHI_WSGI = uwsgi.Application("gnocchi", "gnocchi-api", "", PORT, threads=4)
+GNOCCHI_WSGI = uwsgi.Application("gnocchi", "gnocchi-api", "", PORT, threads=4,
+                                 options={"pythonpath": FILTERS})
 CEPH_USER = RbdClient("gnocchi", ("metrics",), (), "gnocchi")
 _POLICIES = "/v1/archive_policy"
 # The workers visit every sack for each pass. The default of 32768 is for clouds with millions of metrics.
@@ -34,7 +37,10 @@ _UPGRADE = (f"gnocchi-upgrade --skip-index --skip-archive-policies-creation --sa
             "OS_INDEXER__URL=$OS_DATABASE__CONNECTION gnocchi-upgrade --skip-storage --skip-incoming")
 # By default any role in the creator's project may delete a metric. The computes' users are in Ceilometer's.
 _CREATOR = "user:%(creator)s or (project_id:%(created_by_project_id)s and role:member)"
-_RULES = f'"creator": "{_CREATOR}"\n"admin_or_creator": "role:admin or rule:creator"\n'
+# By default the role service, which nova-compute has, reads and adds all measures. Ceilometer and Aodh are
+# administrators.
+_RULES = {"creator": _CREATOR, "admin_or_creator": "role:admin or rule:creator",
+          "admin_or_service": f"role:admin or (role:service and not role:{compute_user.ROLE})"}
 
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
@@ -42,7 +48,9 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     return (
         NodeFile(CONFIG, ini.emit(_config(site)).encode(), 0o640, "root", "gnocchi", secret=True),
         NodeFile(UWSGI, uwsgi.emit(site, node, GNOCCHI_WSGI)),
-        NodeFile(f"{POLICY_DIRECTORY}/fournines.yaml", (notice() + _RULES).encode()),
+        NodeFile(PASTE, ini.emit(_pipeline(site)).encode()),
+        script("api", f"{FILTERS}/gnocchi_read_only.py", 0o644),
+        NodeFile(f"{POLICY_DIRECTORY}/fournines.yaml", oslo.policy_text(_RULES)),
         units.unit_file(site, UNIT, "gnocchi", "Gnocchi API", uwsgi.command(UWSGI, site.distribution.layout),
                         port=PORT),
         units.companion_file(site, WORKER_UNIT, "gnocchi", "Gnocchi metric processing",
@@ -50,11 +58,28 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     )
 
 
+def _pipeline(site: Site) -> ini.Document:
+    """Gnocchi's own pipeline, with our filter after the login."""
+    read_only = "" if settings.spec_of(site.cluster).tenant_metrics else "read_only "
+    application = {"paste.app_factory": "gnocchi.rest.app:app_factory"}
+    project = {"oslo_config_project": "gnocchi"}
+    return ini.paste({
+        "composite:gnocchi+keystone": {"use": "egg:Paste#urlmap", "/": "versions", "/v1": "v1",
+                                       "/healthcheck": "healthcheck"},
+        "pipeline:v1": {"pipeline": f"authtoken {read_only}gnocchiv1"},
+        "app:versions": {**application, "root": "gnocchi.rest.api.VersionsController"},
+        "app:gnocchiv1": {**application, "root": "gnocchi.rest.api.V1Controller"},
+        "app:healthcheck": {"use": "egg:oslo.middleware#healthcheck", **project},
+        "filter:authtoken": {"use": "egg:keystonemiddleware#auth_token", **project},
+        "filter:read_only": {"paste.filter_factory": "gnocchi_read_only:filter_factory"},
+    })
+
+
 def _config(site: Site) -> ini.Document:
     sections = SERVICE.database_sections(site)
     return ini.oslo({
         "DEFAULT": {"coordination_url": settings.coordination_url(site, "gnocchi")},
-        "api": {"auth_mode": "keystone"},
+        "api": {"auth_mode": "keystone", "paste_config": PASTE},
         **sections,
         "indexer": {"url": sections["database"]["connection"]},
         "keystone_authtoken": SERVICE.authtoken(site),
