@@ -43,6 +43,13 @@ def _several_brokers(cluster: Cluster) -> list[IPv4Address]:
     return [node.management for node in cluster.controllers]
 
 
+def configured(cluster: Cluster, nodes: Sequence[Node], service: str, name: str) -> tuple[str, ...]:
+    """The values that ``config`` gives an option of a service on any of these nodes. A node's come last."""
+    options = (*cluster.config, *(option for node in nodes for option in node.config))
+    return tuple(item for option in options if (option.service, option.name) == (service, name)
+                 for item in option.value.items)
+
+
 def url_login(site: Site, user: str, secret: str) -> str:
     """``USER:PASSWORD`` for a URL."""
     current = site.login(user, secret)
@@ -100,14 +107,14 @@ def rpc_server(site: Site, node: Node, service: str,
     Its Guru Meditation Reports go to a private folder, where ``repair`` reads them.
     """
     # The environment would override the operator's own choices.
-    configured = [option for option in (*site.cluster.config, *node.config) if option.service == service]
+    options = [option for option in (*site.cluster.config, *node.config) if option.service == service]
     queue_manager = {"use_queue_manager": "true", "processname": "%N-%b"}
     environment = list(variables)
     if site.release.oslo_messaging >= _QUEUE_MANAGER_SINCE and not any(
-            option.name in queue_manager for option in configured):
+            option.name in queue_manager for option in options):
         for name, value in queue_manager.items():
             environment.append(f"OS_OSLO_MESSAGING_RABBIT__{name.upper()}={value}")
-    if any(option.section == "oslo_reports" for option in configured):
+    if any(option.section == "oslo_reports" for option in options):
         return {"Environment": environment}
     return {"Environment": [*environment, "OS_OSLO_REPORTS__LOG_DIR=%t/%N-reports"],
             "RuntimeDirectory": "%N-reports", "RuntimeDirectoryMode": "0700"}

@@ -110,7 +110,7 @@ def _nova_config(site: Site, spec: ComputeSpec, node: Node) -> ini.Document:
             "use_stderr": True,
             "host": node.name,
             "my_ip": node.management,
-            "state_path": "/var/lib/nova",
+            "state_path": migration.STATE_PATH,
             "compute_driver": "libvirt.LibvirtDriver",
             **(_USAGE_AUDIT if "ceilometer" in cluster.specs.api.services else {}),
             "resume_guests_state_on_host_boot": True,
