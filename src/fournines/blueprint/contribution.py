@@ -83,6 +83,15 @@ class SqlAccount:
 
 
 @dataclass(frozen=True, slots=True)
+class BrokerRights:
+    """RabbitMQ's three permissions, as regular expressions for the names of queues and exchanges."""
+
+    configure: str
+    write: str
+    read: str
+
+
+@dataclass(frozen=True, slots=True)
 class BrokerAccount:
     """A RabbitMQ account."""
 
@@ -90,6 +99,8 @@ class BrokerAccount:
     secret: str
     """The name of its password in the secret store."""
     administrator: bool = False
+    rights: BrokerRights | None = None
+    """None for all."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -16,6 +16,7 @@ from fournines.layers import backends, remote_nodes
 from fournines.layers.availability import HYPERVISORS, ModelService, Tier, Way
 from fournines.layers.compute import (
     artifacts,
+    broker,
     encryption,
     hardware,
     health,
@@ -70,8 +71,11 @@ def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
     # Nova writes snapshots of instances straight into the pool of images.
     clients = (RbdClient("nova", (backends.DISKS_POOL, backends.IMAGES_POOL), nodes, "nova"),
                RbdClient("cinder", (backends.VOLUMES_POOL,), others, "root", (backends.IMAGES_POOL,)))
+    accounts = broker.accounts(cluster)
     return Exchange(
-        secrets=(SecretNeed(migration.SECRET, SecretKind.PASSWORD),),
+        broker_accounts=accounts,
+        secrets=tuple(SecretNeed(name, SecretKind.PASSWORD)
+                      for name in (migration.SECRET, *(each.secret for each in accounts))),
         hardware=tuple(Hardware(name, ("kvm",)) for name in _with_kvm(cluster)),
         rbd_clients=tuple(each for each in clients if each.user in artifacts.ceph_users(cluster)))
 

@@ -7,13 +7,12 @@ from functools import lru_cache
 
 from fournines.artifacts import environment, ini, systemd
 from fournines.artifacts.document import notice
-from fournines.blueprint.contribution import BrokerAccount
 from fournines.blueprint.files import NodeFile
 from fournines.cluster.specs.compute_hardware import pci_aliases
 from fournines.cluster.topology import Cluster, Node
 from fournines.distros import Patch
 from fournines.layers import backends, oslo, remote_nodes, tls
-from fournines.layers.compute import encryption, hardware, host_memory, host_preparation, migration
+from fournines.layers.compute import broker, encryption, hardware, host_memory, host_preparation, migration
 from fournines.layers.compute.health import LIBVIRT_UNIT as LIBVIRT_UNIT
 from fournines.layers.compute.health import METADATA_UNIT as METADATA_UNIT
 from fournines.layers.compute.health import NOVA_UNIT as NOVA_UNIT
@@ -102,7 +101,7 @@ def _pci_aliases(site: Site) -> tuple[str, ...]:
 
 def _nova_config(site: Site, spec: ComputeSpec, node: Node) -> ini.Document:
     cluster = site.cluster
-    messaging = oslo.messaging(site, BrokerAccount("nova", "api.nova.broker"))
+    messaging = oslo.messaging(site, broker.nova(cluster))
     hypervisor = spec.hypervisor_of(node.name)
     emulated: oslo.Section = {"cpu_mode": "none", "tb_cache_size": 64} if hypervisor == "qemu" else {}
     return ini.oslo(hardware.with_options(spec.hardware_of(node.name), _pci_aliases(site), {

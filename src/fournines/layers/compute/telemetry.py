@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from fournines.artifacts import ini, systemd
-from fournines.blueprint.contribution import BrokerAccount, Invariant
+from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.operation import Work
 from fournines.blueprint.predicate import Fact, OnAnyIncluded, OnEvery
@@ -14,7 +14,7 @@ from fournines.blueprint.steps import Gate, Service
 from fournines.blueprint.unit_active import active
 from fournines.cluster.topology import COMPUTE, Cluster, Node
 from fournines.layers import oslo
-from fournines.layers.compute import artifacts
+from fournines.layers.compute import artifacts, broker
 from fournines.layers.layer import Site
 from fournines.layers.retired_units import retire
 
@@ -37,7 +37,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     """Its configuration and unit. On a controller, ceilometer.conf belongs to the other agents."""
     if not _is_desired(site.cluster):
         return ()
-    messaging = oslo.messaging(site, BrokerAccount("ceilometer", "api.ceilometer.broker"))
+    messaging = oslo.messaging(site, broker.ceilometer(site.cluster))
     reader = oslo.compute_agent_reader(site.cluster)
     config = ini.oslo({"DEFAULT": {"use_stderr": True, "host": node.name, **messaging["DEFAULT"]},
                        # An instance's metadata reach Gnocchi with Nova's notifications.
