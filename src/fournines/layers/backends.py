@@ -19,6 +19,7 @@ CACHE_TUNNEL = "127.0.0.2"
 """Where a controller's HAProxy takes plain memcached connections, which it sends to the VIP over TLS."""
 PHYSICAL_NETWORK = "external"
 """Neutron's and OVN's name for the network that has the floating IPs."""
+EXTERNAL_BRIDGE = "br-ex"
 HTTP_PORT, HTTPS_PORT = 80, 443
 METADATA_PORT, CONSOLE_PORT, SPICE_PORT = 8775, 6080, 6082
 NOVA_PORT, MASAKARI_PORT = 8774, 15868

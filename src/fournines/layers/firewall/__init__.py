@@ -12,7 +12,7 @@ from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.steps import Gate, OnChange, Service
 from fournines.cluster.topology import Cluster
-from fournines.layers.firewall import ruleset
+from fournines.layers.firewall import lockout, ruleset
 from fournines.layers.firewall.spec import FirewallSpec
 from fournines.layers.layer import Layer, Site
 from fournines.layers.leftovers import withdraw
@@ -39,7 +39,8 @@ def _contribute(site: Site) -> Contribution:
         files={node: (NodeFile(RULESET, text.encode()), *shared) for node, text in rulesets.items()},
         services=(Service(UNIT, nodes, (RULESET, SCRIPT, UNIT_FILE), ready=Gate(Fact(ACTIVE), 30.0),
                           on_change=OnChange.RELOAD, effective=loaded),),
-        probes=(unit_active.active(ACTIVE, UNIT, nodes),
+        checks=lockout.checks(site.cluster, spec),
+        probes=(*lockout.probes(site.cluster, spec), unit_active.active(ACTIVE, UNIT, nodes),
                 Probe(TABLE, dict.fromkeys(nodes, Run(_command("check"), timeout_s=10)), _parse_state)),
         invariants=(Invariant(f"every node has the nftables table {ruleset.TABLE}, unchanged",
                               OnEvery(nodes, loaded),

@@ -22,7 +22,7 @@ AS_GATEWAY = "enable-chassis-as-gw"
 _DELETE_TUNNELS = (f"systemctl is-active --quiet {CONTROLLER_UNIT} || "
                    "ovs-vsctl --bare --columns=name find Port 'external_ids:ovn-chassis-id!=none' | "
                    "xargs -r -n 1 ovs-vsctl --no-wait del-port")
-_EXTERNAL_BRIDGE, _TUNNEL_BRIDGE = BRIDGES = "br-ex", "br-geneve"
+_EXTERNAL_BRIDGE, _TUNNEL_BRIDGE = BRIDGES = backends.EXTERNAL_BRIDGE, "br-geneve"
 
 
 def nodes(cluster: Cluster) -> tuple[Node, ...]:
