@@ -25,6 +25,7 @@ METADATA_PORT, CONSOLE_PORT, SPICE_PORT = 8775, 6080, 6082
 NOVA_PORT, MASAKARI_PORT = 8774, 15868
 FENCED_REASON = "fenced, and evacuated by Masakari"
 """The reason with which a recovery disables a compute service."""
+CONSOLE_UNIT = "nova-novncproxy.service"
 CONSOLE_PAGE, SPICE_PAGE = "/vnc_lite.html", "/spice_auto.html"
 METADATA_SECRET = "api.nova.metadata"  # noqa: S105 - its name in the secret store
 IMAGES_POOL, VOLUMES_POOL, DISKS_POOL = "images", "volumes", "vms"

@@ -23,6 +23,7 @@ from fournines.layers.compute import (
     host_preparation,
     identity,
     migration,
+    plain_consoles,
     ports,
     spare_capacity,
     telemetry,
@@ -112,6 +113,7 @@ def _contribute(site: Site) -> Contribution:
              *identity.steps(joining, site.release.command(*identity.PYTHON)),
              *remote_nodes.before_nova(site.cluster, joining))
     packages = sorted((*site.distribution.packages.hypervisor, *site.release.packages["compute"]))
+    consoles = plain_consoles.contribution(site, nodes)
     return Contribution(
         packages=dict.fromkeys(nodes, (*packages, *spec.console_packages(site.distro),
                                        *telemetry.packages(site.cluster),
@@ -119,11 +121,13 @@ def _contribute(site: Site) -> Contribution:
         files={node.name: (*artifacts.files(site, spec, node), *telemetry.files(site, node))
                for node in site.cluster.with_role(COMPUTE)},
         services=_services(site, steps),
-        checks=tuple(host_preparation.steps(site.cluster)), steps=steps,
+        checks=(*host_preparation.steps(site.cluster), *consoles.checks), steps=(*steps, *consoles.steps),
         probes=(*health.probes(nodes), *encryption.probes(site, nodes), *identity.probes(joining),
-                *telemetry.probes(site.cluster, nodes), *host_preparation.probes(site.cluster)),
+                *telemetry.probes(site.cluster, nodes), *host_preparation.probes(site.cluster),
+                *consoles.probes),
         invariants=(*health.invariants(site, nodes), *telemetry.invariants(site.cluster, nodes),
-                    *host_preparation.invariants(site.cluster), spare_capacity.invariant(site.cluster, spec)),
+                    *host_preparation.invariants(site.cluster), spare_capacity.invariant(site.cluster, spec),
+                    *consoles.invariants),
         members=(health.members(site, nodes),))
 
 

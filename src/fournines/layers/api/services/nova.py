@@ -33,7 +33,7 @@ from fournines.layers.layer import Site
 
 UNIT, METADATA_UNIT = "nova-api.service", "nova-api-metadata.service"
 CONDUCTOR_UNIT, SCHEDULER_UNIT = "nova-conductor.service", "nova-scheduler.service"
-CONSOLE_UNIT, SPICE_UNIT = "nova-novncproxy.service", "nova-spicehtml5proxy.service"
+CONSOLE_UNIT, SPICE_UNIT = backends.CONSOLE_UNIT, "nova-spicehtml5proxy.service"
 CONFIG = "/etc/nova/nova.conf"
 UWSGI, METADATA_UWSGI = "/etc/nova/fournines-uwsgi.ini", "/etc/nova/fournines-metadata-uwsgi.ini"
 PORT = backends.NOVA_PORT
@@ -127,9 +127,11 @@ def _config(site: Site, node: Node) -> ini.Document:
 
 
 def _vencrypt(site: Site) -> oslo.Section:
-    """TLS from the console proxy to QEMU. An instance that was started before TLS offers only ``none``."""
+    """TLS from the console proxy to QEMU. An instance that was started before TLS offers only ``none``,
+    which the compute layer allows for as long as one runs."""
     identity = settings.client_identity("nova")
-    return {"auth_schemes": "vencrypt,none", "vencrypt_ca_certs": identity.ca,
+    schemes = "vencrypt,none" if backends.accepts_plain_text(site.cluster) else "vencrypt"
+    return {"auth_schemes": schemes, "vencrypt_ca_certs": identity.ca,
             "vencrypt_client_cert": identity.certificate,
             "vencrypt_client_key": identity.key} if backends.uses_tls(site.cluster) else {}
 
