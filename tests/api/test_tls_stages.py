@@ -18,6 +18,8 @@ from fournines.layers import tls
 from fournines.nodes.fake import FakeNode
 from tls_cluster import cluster_file
 
+QEMU_KEY = f"{tls.QEMU_DIRECTORY}/server-key.pem"
+
 
 def settings(digits: str) -> Tls:
     """The stages of the APIs and of the back ends."""
@@ -63,6 +65,21 @@ def test_the_nodes_tell_where_to_continue(opened: Opened) -> None:
     assert left(WriteFile(tls.STAGE_FILE, files_at(opened, Stage.USE, "ctl2")[tls.STAGE_FILE])) == [2, 3]
     with pytest.raises(Refused, match="ctl2: cannot tell"):
         left(WriteFile(tls.STAGE_FILE, b"damaged"))
+
+
+@pytest.mark.parametrize(("node", "keys", "is_former"), [
+    ("cmp1", {tls.NODE.key: b"node"}, True), ("cmp1", {QEMU_KEY: b"own"}, False),
+    ("ctl1", {tls.NODE.key: b"node", QEMU_KEY: b"node"}, True),
+    ("ctl1", {tls.NODE.key: b"node", QEMU_KEY: b"own"}, False)])
+def test_a_former_key_adds_a_stage(opened: Opened, node: str, keys: dict[str, bytes], is_former) -> None:
+    nodes = {node: FakeNode(node)}
+    written = {**keys, tls.STAGE_FILE: b"REQUIRE REQUIRE"}
+    asyncio.run(nodes[node].ask([WriteFile(path, content) for path, content in written.items()]))
+    stages = asyncio.run(tls_stages.stages(opened, opened.store(), nodes))
+    assert [each.cluster.tls.former_keys for each in stages] == [*[(node,)] * is_former, ()]
+    if is_former:
+        assert [tls_stages.describe(each, stages).partition(", ")[2][:12] for each in stages] == [
+            "stage 1 of 2", "stage 2 of 2"]
 
 
 @pytest.mark.parametrize(("node", "services"), [("ctl1", "nova neutron cinder placement glance"),

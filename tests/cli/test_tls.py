@@ -147,12 +147,12 @@ def test_certificates_stay_until_their_names_change(tmp_path: Path) -> None:
     assert secrets_of(file) == first
     assert names_in(first["tls.public"]) == {"cloud.example.org", "198.51.100.10"}
     assert {"ctl1", "127.0.0.1", "192.168.52.11", "192.168.52.101"} <= names_in(first["tls.node.ctl1"])
-    assert "192.168.52.101" not in names_in(first["tls.node.cmp1"])
+    assert "192.168.52.101" not in names_in(first["tls.qemu.cmp1"])
     assert "198.51.100.10" not in names_in(first["tls.node.ctl1"])
 
     file.write_text(file.read_text().replace("10.0.53.21", "10.0.53.31"))
     changed = {name for name, value in secrets_of(file).items() if value != first[name]}
-    assert changed == {"tls.node.cmp1", "backup.operator-files"}
+    assert changed == {"tls.qemu.cmp1", "backup.operator-files"}
 
 
 def test_openssl_accepts_them_in_strict_mode(tmp_path: Path) -> None:

@@ -48,8 +48,8 @@ def expire(plane: ControlPlane, *, ca: bool) -> None:
         patch.setenv("HOME", str(plane.file.parent))
         patch.setattr(authority, "CA_LIFETIME" if ca else "LIFETIME", timedelta(hours=-1))
         opened = api.load(plane.file)
-        opened.store().renew_certificates(tls.needs(opened.cluster),
-                                          authority.create(opened.cluster.name) if ca else "")
+        cas = {TLS_AUTHORITY: authority.create(opened.cluster.name)} if ca else {}
+        opened.store().renew_certificates(tls.needs(opened.cluster), cas)
         assert api.operate(opened, Operation("expire", stages)).outcome == "done"
 
 

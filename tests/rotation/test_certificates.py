@@ -147,8 +147,8 @@ def expire(fronts: Fronts, file: Path, lifetime: str) -> None:
     opened = api.load(file)
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(authority, lifetime, timedelta(hours=-1))
-        opened.store().renew_certificates(tls.needs(opened.cluster),
-                                          authority.create("demo") if lifetime == "CA_LIFETIME" else "")
+        opened.store().renew_certificates(tls.needs(opened.cluster), {TLS_AUTHORITY: authority.create("demo")}
+                                          if lifetime == "CA_LIFETIME" else {})
     for name, items in opened.blueprint(opened.store()).files.items():
         files = fronts.world.nodes[name].files
         files |= {item.path: replace(files[item.path], content=item.content) for item in items}

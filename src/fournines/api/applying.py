@@ -130,7 +130,7 @@ async def apply_connected(opened: Opened, store: SecretStore, nodes: Mapping[str
         if saved is not None and is_saved:
             refuse_stale(saved, plan)
         if len(stages) > 1:
-            on_notice(tls_stages.describe(stage))
+            on_notice(tls_stages.describe(stage, stages))
         if plan.disruptive and not plan.blocking and not is_announced:
             announce(plan.disruptive, accepted, on_notice, plan)
             is_announced = True
@@ -141,7 +141,7 @@ async def apply_connected(opened: Opened, store: SecretStore, nodes: Mapping[str
             plan = await planned(staged)
         ended = await carry_out(plan, staged)
         if stage is not opened and (is_saved or ended.outcome != ActionOutcome.DONE):
-            on_notice("TLS is not fully on yet; the next apply continues")
+            on_notice(f"{tls_stages.unfinished(stage)}; the next apply continues")
             break
     if ended.outcome in (*CARRIED_OUT, ActionOutcome.PARTIAL):   # every controller has the Fernet keys
         note_keys(opened, store, via)

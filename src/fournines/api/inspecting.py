@@ -55,12 +55,12 @@ def plan(opened: Opened, *, via: Via = Via.AUTO, ssh_config: Path | None = None,
             changes = await pending(opened, store, nodes)
             findings = (*members.findings, *(() if changes.is_known else members.unrecorded_vip),
                         *(await check_hosts(opened, blueprint, nodes) if checked else ()))
-            for stage in await tls_stages.stages(entering, store, nodes):
+            for stage in (stages := await tls_stages.stages(entering, store, nodes)):
                 staged = changes.completed(blueprint if stage is entering else stage.blueprint(store), stage,
                                            store)
                 found = await plan_with_diffs(staged, nodes, store.mask, stage, changes.former)
                 if stage is not entering and found.exit_code:
-                    on_notice(f"{tls_stages.describe(stage)}; apply continues with the later stages")
+                    on_notice(f"{tls_stages.describe(stage, stages)}; apply continues with the later stages")
                     break
             if halt := changes.stopping(staged, stage, store):
                 first = await plan_with_diffs(halt, nodes, store.mask)

@@ -15,10 +15,14 @@ class SecretKind(StrEnum):
     COROSYNC_KEY = "corosync-key"      # random bytes, as base64
     QUORUM_CERTIFICATES = "quorum-certificates"   # of an arbitrator and of the members that it serves
     CEPH_KEY = "ceph-key"              # a cephx key, as ceph-authtool prints it
-    TLS_AUTHORITY = "tls-authority"    # the key and certificate of the cluster's CA, as PEM
-    TLS_CERTIFICATE = "tls-certificate"   # a key with a certificate from that CA, as PEM
+    TLS_AUTHORITY = "tls-authority"    # the key and certificate of a CA, as PEM
+    TLS_CERTIFICATE = "tls-certificate"   # a key with a certificate from such a CA, as PEM
     ROTATION = "rotation"              # the state of password rotation, as JSON; see rotation.py
     GIVEN = "given"                    # external: the operator provides it, by environment or file
+
+
+TLS_AUTHORITY = "tls.ca"
+"""The name of the cluster's CA, which signs for the controllers and the endpoints."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,10 +39,11 @@ class SecretNeed:
     """A text without which that file is refused."""
     names: tuple[str, ...] = ()
     """For a TLS certificate: its host names and addresses. It is issued again when they change."""
+    issuer: str = TLS_AUTHORITY
+    """For a TLS certificate: the name of its CA."""
+    client_only: bool = False
+    """For a TLS certificate: no server can use it."""
 
-
-TLS_AUTHORITY = "tls.ca"
-"""The name of the CA that signs every ``TLS_CERTIFICATE``."""
 
 LAB_SWITCHES = SecretNeed("lab.switches", SecretKind.GIVEN)
 """The password of the lab's BMC, which the lab provides."""

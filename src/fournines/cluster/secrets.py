@@ -36,7 +36,7 @@ from fournines.cluster.identity import (
     read_identity,
 )
 from fournines.cluster.masking import Mask
-from fournines.cluster.needs import LAB_SWITCHES, TLS_AUTHORITY, SecretKind, SecretNeed
+from fournines.cluster.needs import LAB_SWITCHES, SecretKind, SecretNeed
 from fournines.cluster.rotation import Rotation
 from fournines.cluster.tls import pem
 from fournines.durable import make_private_directory, write_durably
@@ -146,8 +146,8 @@ def _with_issued(needs: Iterable[SecretNeed], held: Held) -> Held:
         return held
     from fournines.cluster.tls import authority
 
-    return {**held, **{need.name: (need.kind, authority.issue(held[TLS_AUTHORITY][1], need.subject,
-                                                              need.names)) for need in desired}}
+    return {**held, **{need.name: (need.kind, authority.issue(
+        held[need.issuer][1], need.subject, need.names, client_only=need.client_only)) for need in desired}}
 
 
 class SecretStore:
@@ -223,14 +223,14 @@ class SecretStore:
             rotated = FernetKeys.from_json(value).rotated(_fernet_key(), max_active_keys)
             self._store({**held, name: (kind, rotated.as_json())})
 
-    def renew_certificates(self, needs: Iterable[SecretNeed], ca: str = "") -> int:
+    def renew_certificates(self, needs: Iterable[SecretNeed], cas: Mapping[str, str] | None = None) -> int:
         """Replace the key and certificate of each TLS certificate in ``needs``, and return their number.
 
-        ``ca`` replaces the CA in the same write. Otherwise ``ensure`` must have created it. Raises
-        ``SecretsError``."""
+        ``cas`` replace those of their names in the same write. ``ensure`` must have created the others.
+        Raises ``SecretsError``."""
         renewed = [need for need in needs if need.kind is SecretKind.TLS_CERTIFICATE]
         with _locked(self._path):
-            changed = {TLS_AUTHORITY: (SecretKind.TLS_AUTHORITY, ca)} if ca else {}
+            changed = {name: (SecretKind.TLS_AUTHORITY, ca) for name, ca in (cas or {}).items()}
             self._store(_with_issued(renewed, {**self._stored(), **changed}))
         return len(renewed)
 

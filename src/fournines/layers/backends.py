@@ -6,13 +6,13 @@ import uuid
 from collections.abc import Iterable
 from typing import Any
 
-from fournines.cluster.topology import Cluster, Node, Stage
+from fournines.cluster.topology import CONTROLLER, Cluster, Node, Stage
 from fournines.errors import ClusterFileError
 from fournines.findings import Finding, Severity
 
 ETCD_PORT = 2379
 NORTHBOUND_PORT, SOUTHBOUND_PORT = 6641, 6642
-OVSDB_LOCAL_PORT = 6640
+OVSDB_LOCAL_PORT, OVN_RELAY_PORT = 6640, 16652
 BROKER_PORT, BROKER_TLS_PORT = 5672, 5671
 CACHE_PORT, CACHE_TLS_PORT = 11211, 11212
 CACHE_TUNNEL = "127.0.0.2"
@@ -96,6 +96,13 @@ def ovn_remotes(cluster: Cluster, port: int) -> str:
     """All members of one OVN database, as its clients take them."""
     protocol, port = ("ssl", ovn_tls_port(port)) if uses_tls(cluster) else ("tcp", port)
     return ",".join(f"{protocol}:{node.management}:{port}" for node in raft_members(cluster))
+
+
+def chassis_remotes(cluster: Cluster, node: Node) -> str:
+    """Where a chassis reaches the southbound database. With TLS, only controllers bypass its relays."""
+    if node.has(CONTROLLER) or not uses_tls(cluster):
+        return ovn_remotes(cluster, SOUTHBOUND_PORT)
+    return ",".join(f"ssl:{each.management}:{OVN_RELAY_PORT}" for each in raft_members(cluster))
 
 
 def ovn_probe_ms(cluster: Cluster) -> int:

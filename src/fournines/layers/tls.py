@@ -1,4 +1,8 @@
-"""Certificates on the nodes: the secrets behind them, and how a layer installs and reloads them."""
+"""Certificates on the nodes: the secrets behind them, and how a layer installs and reloads them.
+
+Only controllers have a certificate from the cluster's CA, so a program that trusts just that one admits only
+them. The other nodes' chassis have a second CA, and QEMU has a third.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +18,7 @@ from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
 from fournines.blueprint.steps import Gate, On, Step, restart_of
 from fournines.cluster.needs import TLS_AUTHORITY, SecretKind, SecretNeed
 from fournines.cluster.tls import pem, replacement
-from fournines.cluster.topology import CONTROLLER, INTERNAL, PUBLIC, Cluster, Node, Vip
+from fournines.cluster.topology import COMPUTE, CONTROLLER, GATEWAY, INTERNAL, PUBLIC, Cluster, Node, Vip
 from fournines.layers.layer import Site
 
 DIRECTORY = "/etc/fournines/tls"
@@ -22,6 +26,8 @@ CA = f"{DIRECTORY}/ca.pem"
 """The cluster's CA, readable by all, on every node."""
 STAGE_FILE = f"{DIRECTORY}/stage"
 """The stages of the APIs and of the back ends that were last applied."""
+CHASSIS_AUTHORITY, QEMU_AUTHORITY = f"{TLS_AUTHORITY}.chassis", f"{TLS_AUTHORITY}.qemu"
+_HOLDERS = {TLS_AUTHORITY: "node", CHASSIS_AUTHORITY: "chassis", QEMU_AUTHORITY: "qemu"}
 _LOADED = "/var/lib/fournines/certificates"
 _USES_CA = re.compile(rb"/ca\.pem|https://[^/\s]+:\d")
 _BACKEND_PORT_OFFSET = 10000
@@ -45,13 +51,19 @@ def endpoint_path(name: str) -> str:
 
 
 def needs(cluster: Cluster) -> Iterator[SecretNeed]:
-    """The CA, and a certificate for each node and each endpoint."""
+    """The CAs, and a certificate for each controller, endpoint, other chassis and QEMU."""
     if not cluster.tls.apis:
         return
     yield SecretNeed(TLS_AUTHORITY, SecretKind.TLS_AUTHORITY, cluster.name)
-    for node in cluster.nodes:
-        yield SecretNeed(_node_secret(node), SecretKind.TLS_CERTIFICATE, node.name,
-                         names=_names(cluster, node))
+    yield from (_need(TLS_AUTHORITY, node, _names(cluster, node)) for node in cluster.controllers)
+    if cluster.tls.backends and "ovn" in cluster.layers:
+        yield SecretNeed(CHASSIS_AUTHORITY, SecretKind.TLS_AUTHORITY, cluster.name)
+        yield from (replace(_need(CHASSIS_AUTHORITY, node, node.names), client_only=True)
+                    for node in other_chassis(cluster))
+    if cluster.tls.backends and "compute" in cluster.layers:
+        yield SecretNeed(QEMU_AUTHORITY, SecretKind.TLS_AUTHORITY, cluster.name)
+        yield from (_need(QEMU_AUTHORITY, node, (*node.names, *map(str, node.addresses.values())))
+                    for node in cluster.with_role(COMPUTE))
     for name, vip in endpoints(cluster).items():
         own = cluster.tls.own.get(name)
         if own is None:
@@ -63,26 +75,37 @@ def needs(cluster: Cluster) -> Iterator[SecretNeed]:
                 yield SecretNeed(f"tls.{name}.{part}", SecretKind.GIVEN, file=path)
 
 
-def _node_secret(node: Node) -> str:
-    return f"tls.node.{node.name}"
+def other_chassis(cluster: Cluster) -> tuple[Node, ...]:
+    """The computes and gateways that are no controllers, if they have a certificate for OVN."""
+    nodes = cluster.with_role(COMPUTE, GATEWAY) if cluster.tls.backends and "ovn" in cluster.layers else ()
+    return tuple(node for node in nodes if not node.has(CONTROLLER))
+
+
+def _need(issuer: str, node: Node, names: tuple[str, ...]) -> SecretNeed:
+    """OVN takes the subject as the name of the chassis."""
+    return SecretNeed(_secret(issuer, node), SecretKind.TLS_CERTIFICATE, node.name, names=names,
+                      issuer=issuer)
+
+
+def _secret(issuer: str, node: Node) -> str:
+    return f"tls.{_HOLDERS[issuer]}.{node.name}"
 
 
 def _names(cluster: Cluster, node: Node) -> tuple[str, ...]:
     """HAProxy passes SQL, AMQP and memcached through, so clients expect a controller to name the VIP."""
-    vips = [vip.address for vip in cluster.vips.values()
-            if node.has(CONTROLLER) and vip is not cluster.public_vip]
+    vips = [vip.address for vip in cluster.vips.values() if vip is not cluster.public_vip]
     return (*node.names, "localhost", *map(str, (*node.addresses.values(), *vips)), "127.0.0.1")
 
 
-def authority(secrets: Mapping[str, str]) -> str:
-    """The certificate of the cluster's CA, as PEM. While it is replaced, both, in a fixed order."""
-    stored = secrets[TLS_AUTHORITY]
+def authority(secrets: Mapping[str, str], name: str = TLS_AUTHORITY) -> str:
+    """The certificate of a CA, as PEM. While it is replaced, both, in a fixed order."""
+    stored = secrets[name]
     return "".join(sorted(pem.each_certificate(stored))) or pem.certificates(stored)
 
 
 def node_pem(secrets: Mapping[str, str], node: Node) -> str:
-    """A node's certificate and key, for a client that the operator runs."""
-    issued = secrets[_node_secret(node)]
+    """A controller's certificate and key, for a client that the operator runs."""
+    issued = secrets[_secret(TLS_AUTHORITY, node)]
     return _combined(issued, issued).decode()
 
 
@@ -118,7 +141,7 @@ def _combined(certificates: str, key: str) -> bytes:
 
 @dataclass(frozen=True, slots=True)
 class Identity:
-    """A copy of the node's certificate, its key and the CA, for one program."""
+    """A copy of one of the node's certificates, its key and the CAs to trust, for one program."""
 
     directory: str
     group: str = "root"
@@ -129,6 +152,9 @@ class Identity:
     certificate_name: str = "node.pem"
     key_name: str = "node.key"
     ca_name: str = "ca.pem"
+    issuer: str = TLS_AUTHORITY
+    also_trusts: tuple[str, ...] = ()
+    """Further CAs, besides the cluster's."""
 
     @property
     def certificate(self) -> str:
@@ -150,18 +176,33 @@ class Identity:
         """The paths of ``files``."""
         return tuple(dict.fromkeys((self.ca, self.certificate, self.key)))
 
+    def ca_file(self, site: Site) -> NodeFile:
+        """The first of ``files``."""
+        names = (TLS_AUTHORITY, *self.also_trusts)
+        return NodeFile(self.ca, "".join(authority(site.secrets, name) for name in names).encode())
+
     def files(self, site: Site, node: Node) -> tuple[NodeFile, ...]:
         """The files on one node."""
-        issued = site.secret(_node_secret(node))
+        issued = site.secret(_secret(self.issuer, node))
         private = _combined(issued, issued) if self.combined else pem.key(issued).encode()
         public = () if self.combined else (NodeFile(self.certificate, pem.certificates(issued).encode()),)
-        return (NodeFile(self.ca, authority(site.secrets).encode()), *public,
+        return (self.ca_file(site), *public,
                 NodeFile(self.key, private, 0o600 if self.group == "root" else 0o640, self.owner, self.group,
                          secret=True))
 
 
 NODE = Identity(DIRECTORY)
-"""For root's scripts and probes. The host layer installs it on every node."""
+"""For root's scripts and probes. The host layer installs it on every controller."""
+OVN = Identity("/etc/ovn/tls", combined=True)
+"""For OVN on a controller. Its daemons load it again when it changes."""
+QEMU_DIRECTORY = "/etc/pki/qemu"
+"""libvirt's default."""
+
+
+def of_chassis(node: Node) -> Identity:
+    """What the node's ovn-controller and metadata agent present."""
+    own = replace(OVN, certificate_name="chassis.pem", issuer=CHASSIS_AUTHORITY)
+    return OVN if node.has(CONTROLLER) else own
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,4 +1,4 @@
-"""Replace the cluster's CA, and repair a cluster whose certificates have expired.
+"""Replace the cluster's CAs together, and repair a cluster whose certificates have expired.
 
 A replacement has the stages of ``cluster/tls/replacement.py``. Each changes the secret store in one write and
 then applies it, so an ordinary apply is safe at any point. A repair cannot rely on health: it installs the
@@ -18,7 +18,7 @@ from fournines.blueprint.files import NodeFile, digest
 from fournines.blueprint.operation import Work
 from fournines.blueprint.requests import Run, Unit, WriteFile
 from fournines.blueprint.steps import On, Step, files_of
-from fournines.cluster.needs import TLS_AUTHORITY
+from fournines.cluster.needs import TLS_AUTHORITY, SecretKind
 from fournines.cluster.tls import authority, replacement
 from fournines.engine.steps.desired_state import FilesAsDesired, PathState
 from fournines.engine.steps.service_steps import writes
@@ -93,18 +93,29 @@ async def _replacement_stages(prepare: bool, on_lab: bool, context: Context) -> 
     return [*stages, Apply(f"trust only the new CA, {_IN_TURN}")]
 
 
+def _cas(context: Context) -> dict[str, str]:
+    return {need.name: context.site.secret(need.name) for need in tls.needs(context.opened.cluster)
+            if need.kind is SecretKind.TLS_AUTHORITY}
+
+
+def _switched(cas: Mapping[str, str]) -> dict[str, str]:
+    """A CA that was created during the replacement has no successor."""
+    return {name: replacement.switched(stored) if replacement.stage(stored) is replacement.Stage.TRUST
+            else stored for name, stored in cas.items()}
+
+
 async def _add(context: Context) -> None:
-    new = authority.create(context.opened.cluster.name)
-    context.store.renew_certificates((), context.site.secret(TLS_AUTHORITY) + new)
+    context.store.renew_certificates((), {name: stored + authority.create(context.opened.cluster.name)
+                                          for name, stored in _cas(context).items()})
 
 
 async def _switch(context: Context) -> None:
-    context.store.renew_certificates(tls.needs(context.opened.cluster),
-                                     replacement.switched(context.site.secret(TLS_AUTHORITY)))
+    context.store.renew_certificates(tls.needs(context.opened.cluster), _switched(_cas(context)))
 
 
 async def _drop(context: Context) -> None:
-    context.store.renew_certificates((), replacement.only_signer(context.site.secret(TLS_AUTHORITY)))
+    context.store.renew_certificates((), {name: replacement.only_signer(stored)
+                                          for name, stored in _cas(context).items()})
 
 
 def repair(context: Context, names: set[str]) -> list[Stage]:
@@ -122,13 +133,14 @@ def repair(context: Context, names: set[str]) -> list[Stage]:
 
 async def _issue(context: Context) -> None:
     """A second run keeps a CA that the first has made: nodes may have loaded it."""
-    stored, cluster = context.site.secret(TLS_AUTHORITY), context.opened.cluster
-    if replacement.stage(stored) is replacement.Stage.TRUST and authority.has_expired(stored):
-        stored = replacement.switched(stored)
+    cas, cluster = _cas(context), context.opened.cluster
+    if authority.has_expired(cas[TLS_AUTHORITY]):
+        cas = _switched(cas)
     if expiry.CA in str(context.remembered[_REPAIRING]).split():
-        stored = replacement.only_signer(authority.create(cluster.name) if authority.has_expired(stored)
-                                         else stored)
-    context.result["certificates"] = context.store.renew_certificates(tls.needs(cluster), stored)
+        is_due = authority.has_expired(cas[TLS_AUTHORITY])
+        cas = {name: replacement.only_signer(authority.create(cluster.name) if is_due else stored)
+               for name, stored in cas.items()}
+    context.result["certificates"] = context.store.renew_certificates(tls.needs(cluster), cas)
 
 
 def _install(new_ca: bool, context: Context) -> Work:

@@ -1,4 +1,4 @@
-"""The cluster's certificate authority. Keys and certificates are PEM text: the key, then its certificate.
+"""The cluster's CAs. Keys and certificates are PEM text: the key, then its certificate.
 
 Certificates follow RFC 5280 closely enough for OpenSSL's strict mode, which Python 3.13 turns on.
 """
@@ -33,14 +33,15 @@ def create(cluster: str) -> str:
     return _text(key, certificate)
 
 
-def issue(authority: str, subject: str, names: Sequence[str]) -> str:
+def issue(authority: str, subject: str, names: Sequence[str], *, client_only: bool = False) -> str:
     """A new key with a certificate for servers and clients. ``names`` are host names and addresses."""
     signer = serialization.load_pem_private_key(pem.each_key(authority)[0].encode(), None)
     assert isinstance(signer, ec.EllipticCurvePrivateKey)
     issuer, key = _certificate(authority).subject, ec.generate_private_key(ec.SECP256R1())
     name = x509.Name([*issuer.get_attributes_for_oid(NameOID.ORGANIZATION_NAME),
                       x509.NameAttribute(NameOID.COMMON_NAME, subject[:_LONGEST_NAME])])
-    uses = x509.ExtendedKeyUsage([ExtendedKeyUsageOID.SERVER_AUTH, ExtendedKeyUsageOID.CLIENT_AUTH])
+    uses = x509.ExtendedKeyUsage([*(() if client_only else (ExtendedKeyUsageOID.SERVER_AUTH,)),
+                                  ExtendedKeyUsageOID.CLIENT_AUTH])
     certificate = (
         _builder(name, key, LIFETIME, is_ca=False).issuer_name(issuer)
         .add_extension(x509.AuthorityKeyIdentifier.from_issuer_public_key(signer.public_key()), False)

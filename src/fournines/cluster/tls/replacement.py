@@ -1,4 +1,4 @@
-"""The stages of replacing the cluster's CA. The CA's one value in the secret store tells the stage.
+"""The stages of replacing a CA. The CA's one value in the secret store tells the stage.
 
 Its first key and certificate sign, and all of its certificates are trusted.
 """

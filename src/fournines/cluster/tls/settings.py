@@ -41,6 +41,9 @@ class Tls:
     """Everything behind the VIPs."""
     own: Mapping[str, CertificateFiles] = field(default_factory=dict)
     """The operator's certificates for ``public`` and ``internal``. Others come from the cluster's CA."""
+    former_keys: tuple[str, ...] = ()
+    """The nodes whose chassis or QEMU still has a certificate from the cluster's CA, as earlier versions gave
+    them. It keeps working during this stage of an apply, in which they get their own."""
 
     @property
     def scheme(self) -> str:

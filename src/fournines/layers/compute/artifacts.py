@@ -193,9 +193,9 @@ def _metadata(site: Site, node: Node) -> tuple[NodeFile, ...]:
         },
         "agent": {"root_helper": "env"},
         "oslo_concurrency": {"lock_path": "/var/lib/neutron/lock"},
-        "ovn": {"ovn_sb_connection": backends.ovn_remotes(cluster, backends.SOUTHBOUND_PORT),
+        "ovn": {"ovn_sb_connection": backends.chassis_remotes(cluster, node),
                 "ovsdb_probe_interval": backends.ovn_probe_ms(cluster),
-                **oslo.ovn_tls(cluster, tls.NODE, "sb")},
+                **oslo.ovn_tls(cluster, tls.of_chassis(node), "sb")},
         "ovs": {"ovsdb_connection": _LOCAL_OVSDB},
     })
     command = (site.release.program("neutron-ovn-metadata-agent"), f"--config-file={config}")

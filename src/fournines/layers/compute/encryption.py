@@ -29,15 +29,19 @@ _READY_S = 120.0
 
 
 def _identity(site: Site, end: str) -> tls.Identity:
-    """In libvirt's default directory, with the names that QEMU expects there."""
-    return tls.Identity("/etc/pki/qemu", owner=site.distribution.layout.qemu_user,
-                        certificate_name=f"{end}-cert.pem", key_name=f"{end}-key.pem", ca_name="ca-cert.pem")
+    """With the names that QEMU expects. It admits other QEMUs, and the controllers' console proxies."""
+    return tls.Identity(tls.QEMU_DIRECTORY, owner=site.distribution.layout.qemu_user,
+                        certificate_name=f"{end}-cert.pem", key_name=f"{end}-key.pem", ca_name="ca-cert.pem",
+                        issuer=tls.QEMU_AUTHORITY, also_trusts=(tls.QEMU_AUTHORITY,))
 
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
-    """Every compute has its certificates one stage before any compute migrates with them."""
+    """Every compute has its certificates one stage before any compute migrates with them. One with a former
+    key keeps that until the other computes and the proxies trust QEMU's CA."""
     if not site.cluster.tls.backends:
         return ()
+    if node.name in site.cluster.tls.former_keys:
+        return (_identity(site, "server").ca_file(site),)
     return tuple(dict.fromkeys(item for end in ("server", "client")
                                for item in _identity(site, end).files(site, node)))
 
@@ -45,6 +49,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
 def _reload(site: Site, nodes: tuple[str, ...]) -> tls.Reload:
     """QEMU reads the files for each migration, but for its console only when it starts."""
     request = Run(("sh", "-c", _RELOAD_CONSOLES), timeout_s=600.0)
+    nodes = tuple(name for name in nodes if name not in site.cluster.tls.former_keys)
     return tls.Reload("compute", "qemu", _identity(site, "server"), nodes, dict.fromkeys(nodes, (request,)),
                       needs=(_CONSOLES,))
 

@@ -81,4 +81,4 @@ def _lifecycle() -> Lifecycle:
 
 LAYER = Layer("host", HostSpec, after=("firewall",), exchange=exchange, contribute=contribute,
               ports=ports.ports, lifecycle=_lifecycle, after_change=logs.after_change,
-              leftovers=apt.leftovers)
+              leftovers=lambda cluster: apt.leftovers(cluster) + trust.leftovers(cluster))

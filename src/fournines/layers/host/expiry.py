@@ -15,7 +15,7 @@ from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
 from fournines.blueprint.steps import Step
 from fournines.cluster.tls.settings import WARNING_DAYS
-from fournines.cluster.topology import Cluster, Node
+from fournines.cluster.topology import Cluster
 from fournines.findings import Severity
 from fournines.layers import tls
 
@@ -25,12 +25,14 @@ _DAY_S = 86400
 _PRINT_CHAIN = 'openssl crl2pkcs7 -nocrl -certfile "$1" | openssl pkcs7 -print_certs -noout -text'
 
 
-def _certificates(cluster: Cluster) -> Iterator[tuple[str, str, tuple[Node, ...]]]:
-    """The name, path and nodes of each."""
-    yield CA, tls.CA, cluster.controllers
-    yield "node", tls.NODE.certificate, cluster.nodes
+def _certificates(cluster: Cluster) -> Iterator[tuple[str, dict[str, str]]]:
+    """The name of each, and its path by node. QEMU's is issued with its node's other one, or later."""
+    controllers = [node.name for node in cluster.controllers]
+    yield CA, dict.fromkeys(controllers, tls.CA)
+    yield "node", {**dict.fromkeys(controllers, tls.NODE.certificate),
+                   **{node.name: tls.of_chassis(node).certificate for node in tls.other_chassis(cluster)}}
     for name in tls.endpoints(cluster):
-        yield name, tls.endpoint_path(name), cluster.controllers
+        yield name, dict.fromkeys(controllers, tls.endpoint_path(name))
 
 
 def _probe(name: str) -> str:
@@ -48,9 +50,9 @@ def parse_days(reply: JsonValue) -> int:
 
 def probes(cluster: Cluster) -> Iterator[Probe]:
     """openssl prints only the certificates of a file, so its key stays on the node."""
-    for name, path, nodes in _certificates(cluster):
-        request = Run(("sh", "-c", _PRINT_CHAIN, "sh", path), timeout_s=10.0)
-        yield Probe(_probe(name), {node.name: request for node in nodes}, parse_days)
+    for name, paths in _certificates(cluster):
+        yield Probe(_probe(name), {node: Run(("sh", "-c", _PRINT_CHAIN, "sh", path), timeout_s=10.0)
+                                   for node, path in paths.items()}, parse_days)
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,7 +82,7 @@ def _unexpired(cluster: Cluster, name: str) -> _Unexpired:
 
 def expired(cluster: Cluster, snapshot: Snapshot) -> set[str]:
     """The names of the generated certificates that have expired on a controller."""
-    return {name for name, _, _ in _certificates(cluster) for node in cluster.controllers
+    return {name for name, _ in _certificates(cluster) for node in cluster.controllers
             if name not in cluster.tls.own
             and _unexpired(cluster, name).evaluate(snapshot, node.name).truth is False}
 
@@ -97,8 +99,8 @@ def checks(cluster: Cluster) -> Iterator[Step]:
 
 def invariants(cluster: Cluster) -> Iterator[Invariant]:
     """A warning well before a certificate expires, and an error after."""
-    for name, _, nodes in _certificates(cluster):
-        valid, names = _unexpired(cluster, name), tuple(node.name for node in nodes)
+    for name, paths in _certificates(cluster):
+        valid, names = _unexpired(cluster, name), tuple(paths)
         yield Invariant(str(valid), OnEvery(names, valid), valid.remedy)
         yield Invariant(f"the {name} certificate is valid for {WARNING_DAYS} more days",
                         OnEvery(names, Fact(_probe(name), test=Test.GE, desired=WARNING_DAYS)), valid.remedy,

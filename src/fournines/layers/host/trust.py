@@ -1,11 +1,15 @@
-"""Each node's own certificate, and the roots in its system trust store, which every API client uses."""
+"""Each controller's certificate, and the roots in each node's system trust store, which API clients use."""
 
 from __future__ import annotations
 
 from fournines.blueprint.contribution import Contribution
 from fournines.blueprint.files import NodeFile
-from fournines.blueprint.requests import Run
-from fournines.blueprint.steps import On
+from fournines.blueprint.operation import Work
+from fournines.blueprint.predicate import Fact, Not, Surely
+from fournines.blueprint.requests import FileFacts, RemoveFile, Run
+from fournines.blueprint.snapshot import Probe
+from fournines.blueprint.steps import On, Step
+from fournines.cluster.topology import CONTROLLER, Cluster
 from fournines.layers import tls
 from fournines.layers.host import expiry
 from fournines.layers.layer import Site
@@ -25,6 +29,21 @@ def contribution(site: Site) -> Contribution:
     stage = NodeFile(tls.STAGE_FILE, f"{cluster.tls.apis.name} {cluster.tls.backends.name}\n".encode())
     return Contribution(
         packages=dict.fromkeys(nodes, site.distribution.packages.trust_store),
-        files={node.name: (*tls.NODE.files(site, node), *roots, stage) for node in cluster.nodes},
+        files={node.name: (*(tls.NODE.files(site, node) if node.has(CONTROLLER)
+                             else (tls.NODE.ca_file(site),)), *roots, stage) for node in cluster.nodes},
         steps=(update.step(site),), probes=(update.probe(), *expiry.probes(cluster)),
         invariants=tuple(expiry.invariants(cluster)), checks=tuple(expiry.checks(cluster)))
+
+
+def leftovers(cluster: Cluster) -> Work:
+    """Earlier versions gave every node what now only controllers have."""
+    nodes = [node.name for node in cluster.nodes if not node.has(CONTROLLER)]
+    if not nodes or not cluster.tls.apis or cluster.tls.former_keys:
+        return Work()
+    paths = (tls.OVN.key, tls.NODE.certificate, tls.NODE.key)
+    probe = Probe("host.former_key", dict.fromkeys(nodes, FileFacts(paths)),
+                  lambda reply: isinstance(reply, dict) and any(reply.values()))
+    return Work((Step("host: remove the key that only controllers need", On.EACH,
+                      dict.fromkeys(nodes, tuple(map(RemoveFile, paths))),
+                      why="it opens the controllers' back ends", unless=Not(Surely(Fact(probe.name)))),),
+                (probe,))

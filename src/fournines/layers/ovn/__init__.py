@@ -23,6 +23,7 @@ from fournines.layers.ovn import (
     port_events,
     ports,
     procedures,
+    relay,
     rules,
     uplinks,
 )
@@ -43,7 +44,7 @@ def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
 
 def _contribute(site: Site) -> Contribution:
     files: dict[str, tuple[NodeFile, ...]] = {
-        node.name: (*central.files(site, node), *port_events.files(site))
+        node.name: (*central.files(site, node), *relay.files(site, node), *port_events.files(site))
         for node in backends.raft_members(site.cluster)}
     packages = dict.fromkeys(files, site.distribution.packages.ovn_central)
     for node in chassis.nodes(site.cluster):
@@ -55,8 +56,9 @@ def _contribute(site: Site) -> Contribution:
         services=(*procedures.services(site), *port_events.services(site)),
         steps=procedures.steps(site),
         checks=uplinks.checks(site.cluster),
-        probes=(*health.probes(site), *uplinks.probes(site.cluster), *port_events.probes(site)),
-        invariants=(*health.invariants(site), *port_events.invariants(site)),
+        probes=(*health.probes(site), *uplinks.probes(site.cluster), *relay.probes(site),
+                *port_events.probes(site)),
+        invariants=(*health.invariants(site), *relay.invariants(site), *port_events.invariants(site)),
         singletons=health.singletons(site),
         members=health.members(site))
 

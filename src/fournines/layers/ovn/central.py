@@ -15,12 +15,11 @@ from fournines.layers.shipped_library import script
 OVN_CTL = "/usr/share/ovn/scripts/ovn-ctl"
 NORTHD_UNIT = "ovn-northd.service"
 REJOIN = "/usr/lib/fournines/ovn_rejoin.py"
-IDENTITY = tls.Identity("/etc/ovn/tls", combined=True)
-"""OVN's daemons load it again when it changes. They accept only peers with a certificate of the same CA."""
+IDENTITY = tls.OVN
 ELECTION_MS = 5000
 """OVSDB's default of 1 s elects a new leader whenever a large transaction or a compaction takes longer."""
 # Neutron's workers and ovn-controller may compute for a long time without answering a probe.
-_CLIENT_PROBE_MS = 60_000
+CLIENT_PROBE_MS = 60_000
 # Debian's command also stops the node's databases, so a rolling restart would cost them their majority.
 _STOP_NORTHD = (OVN_CTL, "stop_northd", "--ovn-manage-ovsdb=no", "--no-monitor")
 
@@ -120,7 +119,7 @@ def _config(cluster: Cluster, database: OvnDatabase, node: Node) -> bytes:
                  *([f"pssl:{backends.ovn_tls_port(database.port)}"] if cluster.tls.backends else ())]
     config = {
         "remotes": {f"punix:/var/run/ovn/ovn{database.short}_db.sock": {},
-                    **{f"{listener}:{node.management}": {"inactivity-probe": _CLIENT_PROBE_MS}
+                    **{f"{listener}:{node.management}": {"inactivity-probe": CLIENT_PROBE_MS}
                        for listener in listeners}},
         "databases": {database.path: {}},
     }

@@ -7,9 +7,9 @@ import json
 from fournines.artifacts import systemd
 from fournines.blueprint.files import NodeFile
 from fournines.cluster.topology import COMPUTE, GATEWAY, Cluster, Node
-from fournines.layers import backends
+from fournines.layers import backends, tls
 from fournines.layers.layer import Site
-from fournines.layers.ovn.central import IDENTITY, drop_in, drop_in_path
+from fournines.layers.ovn.central import drop_in, drop_in_path
 from fournines.layers.ovn.spec import OvnSpec
 from fournines.layers.shipped_library import script
 
@@ -37,10 +37,10 @@ def files(site: Site, spec: OvnSpec, node: Node) -> tuple[NodeFile, ...]:
         NodeFile(SYSTEM_ID, f"{node.name}\n".encode()),
         script("ovn", program),
         NodeFile(settings, (json.dumps(_settings(site.cluster, spec, node), indent=1) + "\n").encode()),
-        NodeFile(unit, systemd.emit(_setup_unit(site.cluster, (program, settings))).encode()),
+        NodeFile(unit, systemd.emit(_setup_unit(site.cluster, node, (program, settings))).encode()),
         drop_in(site, CONTROLLER_UNIT, after=SETUP_UNIT),
         *((_without_old_tunnels(),) if node.has(GATEWAY) else ()),
-        *(IDENTITY.files(site, node) if site.cluster.tls.backends else ()),
+        *(tls.of_chassis(node).files(site, node) if site.cluster.tls.backends else ()),
     )
 
 
@@ -75,7 +75,7 @@ def _settings(cluster: Cluster, spec: OvnSpec, node: Node) -> dict[str, object]:
         "datapath": datapath,
         "external_ids": {
             "hostname": node.name,
-            "ovn-remote": backends.ovn_remotes(cluster, backends.SOUTHBOUND_PORT),
+            "ovn-remote": backends.chassis_remotes(cluster, node),
             "ovn-remote-probe-interval": str(backends.ovn_probe_ms(cluster)),
             "ovn-encap-type": "geneve",
             "ovn-encap-ip": str(node.addresses[spec.tunnel_network]),
@@ -97,13 +97,13 @@ def _with_prefix(cluster: Cluster, node: Node, network: str) -> str:
     return f"{address}/{cluster.networks[network].subnet_of(address).prefixlen}"
 
 
-def _setup_unit(cluster: Cluster, command: tuple[str, ...]) -> systemd.Document:
+def _setup_unit(cluster: Cluster, node: Node, command: tuple[str, ...]) -> systemd.Document:
     """It runs at every boot, because the host's network configuration puts addresses back on interfaces.
 
     ovn-controller takes its certificate from Open vSwitch's SSL table, which needs no restart."""
-    switch = cluster.platform.distribution.layout.openvswitch_unit
+    switch, identity = cluster.platform.distribution.layout.openvswitch_unit, tls.of_chassis(node)
     set_ssl = ("/usr/bin/ovs-vsctl", "--timeout=60", "set-ssl",
-               IDENTITY.key, IDENTITY.certificate, IDENTITY.ca)
+               identity.key, identity.certificate, identity.ca)
     return systemd.document({
         "Unit": {"Description": "Configure Open vSwitch as an OVN chassis",
                  "After": f"network-online.target {switch}", "Wants": "network-online.target",

@@ -24,10 +24,10 @@ from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.unit_active import active
 from fournines.cluster.topology import COMPUTE, GATEWAY, Cluster
-from fournines.layers import backends
+from fournines.layers import backends, tls
 from fournines.layers.layer import Site
 from fournines.layers.ovn import chassis
-from fournines.layers.ovn.central import DATABASES, IDENTITY, NORTHD_UNIT, OvnDatabase
+from fournines.layers.ovn.central import DATABASES, NORTHD_UNIT, OvnDatabase
 
 NORTHD, CONTROLLER, SETUP, SWITCH = "ovn.northd", "ovn.controller", "ovn.chassis", "ovn.switch"
 GATEWAY_PORTS = "ovn.gateway"
@@ -142,9 +142,10 @@ def _appctl(target: str, *words: str, program: str = "ovn-appctl") -> Run:
 def gateway_ports(cluster: Cluster, node: str) -> Run:
     """The request for the chassis's UUID, followed by that of each gateway port's chassis."""
     southbound = ("unix:/var/run/ovn/ovnsb_db.sock" if node in raft_nodes(cluster)
-                  else backends.ovn_remotes(cluster, backends.SOUTHBOUND_PORT))
-    identity = (f"--private-key={IDENTITY.key}", f"--certificate={IDENTITY.certificate}",
-                f"--ca-cert={IDENTITY.ca}") if southbound.startswith("ssl:") else ()
+                  else backends.chassis_remotes(cluster, cluster.node(node)))
+    own = tls.of_chassis(cluster.node(node))
+    identity = (f"--private-key={own.key}", f"--certificate={own.certificate}",
+                f"--ca-cert={own.ca}") if southbound.startswith("ssl:") else ()
     return Run(("ovn-sbctl", f"--db={southbound}", *identity, "--no-leader-only", "--timeout=5", "--bare",
                 "get", "Chassis", node, "_uuid", "--",
                 "--columns=chassis", "find", "Port_Binding", "type=chassisredirect"), timeout_s=_TIMEOUT_S)

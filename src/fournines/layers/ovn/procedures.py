@@ -1,4 +1,4 @@
-"""The order in which OVN starts: the databases, ovn-northd, then each chassis."""
+"""The order in which OVN starts: the databases, ovn-northd, the relays, then each chassis."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from fournines.blueprint.steps import Gate, On, Service, Step, restart_of, start
 from fournines.cluster.topology import Node, Stage
 from fournines.layers import backends
 from fournines.layers.layer import Site
-from fournines.layers.ovn import central, chassis, health
+from fournines.layers.ovn import central, chassis, health, relay
 from fournines.layers.ovn.central import DATABASES, OvnDatabase, drop_in_path
 
 _READY_S = 120.0
@@ -89,6 +89,7 @@ def services(site: Site) -> tuple[Service, ...]:
     members, every_chassis = health.raft_nodes(site.cluster), health.chassis_nodes(site.cluster)
     databases = tuple(start_of("ovn", each.unit) for each in DATABASES)
     switch = site.distribution.layout.openvswitch_unit
+    relays = relay.services(site)
     return (
         *(Service(each.unit, members, (each.config, drop_in_path(each.unit)),
                   Gate(health.is_member(each), _READY_S), others_ok=OnOthers(members, health.is_member(each)),
@@ -98,10 +99,12 @@ def services(site: Site) -> tuple[Service, ...]:
         Service(central.NORTHD_UNIT, members, (drop_in_path(central.NORTHD_UNIT),),
                 Gate(health.NORTHD_RUNS, _READY_S), others_ok=OnOthers(members, health.NORTHD_RUNS),
                 needs=databases),
+        *relays,
         Service(switch, every_chassis, (chassis.SYSTEM_ID,), Gate(health.SWITCH_RUNS, _READY_S),
                 notice="instances' traffic through a node may pause while its Open vSwitch restarts"),
         Service(chassis.SETUP_UNIT, every_chassis, chassis.SETUP_FILES, Gate(Fact(health.SETUP), _READY_S),
-                needs=(restart_of("ovn", switch),)),
+                needs=(restart_of("ovn", switch),),
+                before_change=tuple(restart_of("ovn", each.unit) for each in relays)),
         Service(chassis.CONTROLLER_UNIT, every_chassis, (drop_in_path(chassis.CONTROLLER_UNIT),),
-                Gate(health.CONNECTED, _READY_S), needs=(start_of("ovn", chassis.SETUP_UNIT), *databases)),
+                Gate(health.CONNECTED, _READY_S), needs=(restart_of("ovn", chassis.SETUP_UNIT), *databases)),
     )

@@ -16,7 +16,7 @@ from fournines.blueprint.steps import restart_of, start_of
 from fournines.cluster.config.names import DEFAULT_FILTERS
 from fournines.cluster.specs.compute_hardware import pci_aliases, scheduler_filters
 from fournines.cluster.topology import COMPUTE, Cluster, Node
-from fournines.layers import backends, oslo, service_registry
+from fournines.layers import backends, oslo, service_registry, tls
 from fournines.layers.api import settings, units, uwsgi
 from fournines.layers.api.services import flavors, keystone, work
 from fournines.layers.api.services.logins import compute_user
@@ -36,6 +36,8 @@ CONDUCTOR_UNIT, SCHEDULER_UNIT = "nova-conductor.service", "nova-scheduler.servi
 CONSOLE_UNIT, SPICE_UNIT = backends.CONSOLE_UNIT, "nova-spicehtml5proxy.service"
 CONFIG = "/etc/nova/nova.conf"
 UWSGI, METADATA_UWSGI = "/etc/nova/fournines-uwsgi.ini", "/etc/nova/fournines-metadata-uwsgi.ini"
+_CONSOLES = tls.Identity("/etc/nova/consoles", also_trusts=(tls.QEMU_AUTHORITY,))
+"""Its CAs, which the proxy reads for each console. The cluster's is for a QEMU that has its former key."""
 PORT = backends.NOVA_PORT
 IDENTITY_SECRET = oslo.identity_secret("nova")
 API_WSGI = uwsgi.Application("nova", "nova-api", "", PORT, amqp_heartbeats=False)
@@ -62,6 +64,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     rpc_server = oslo.rpc_server(site, node, "nova")
     return (
         NodeFile(CONFIG, ini.emit(_config(site, node)).encode(), 0o640, "root", "nova", secret=True),
+        *((_CONSOLES.ca_file(site),) if backends.uses_tls(site.cluster) else ()),
         NodeFile(UWSGI, uwsgi.emit(site, node, API_WSGI)),
         NodeFile(METADATA_UWSGI, uwsgi.emit(site, node, METADATA_WSGI)),
         units.unit_file(site, UNIT, "nova", "OpenStack Compute API", uwsgi.command(UWSGI, layout), port=PORT),
@@ -131,7 +134,7 @@ def _vencrypt(site: Site) -> oslo.Section:
     which the compute layer allows for as long as one runs."""
     identity = settings.client_identity("nova")
     schemes = "vencrypt,none" if backends.accepts_plain_text(site.cluster) else "vencrypt"
-    return {"auth_schemes": schemes, "vencrypt_ca_certs": identity.ca,
+    return {"auth_schemes": schemes, "vencrypt_ca_certs": _CONSOLES.ca,
             "vencrypt_client_cert": identity.certificate,
             "vencrypt_client_key": identity.key} if backends.uses_tls(site.cluster) else {}
 
