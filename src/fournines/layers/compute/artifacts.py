@@ -7,13 +7,12 @@ from functools import lru_cache
 
 from fournines.artifacts import environment, ini, systemd
 from fournines.artifacts.document import notice
-from fournines.blueprint.contribution import BrokerAccount
 from fournines.blueprint.files import NodeFile
 from fournines.cluster.specs.compute_hardware import pci_aliases
 from fournines.cluster.topology import Cluster, Node
 from fournines.distros import Patch
 from fournines.layers import backends, oslo, remote_nodes, tls
-from fournines.layers.compute import encryption, hardware, host_memory, host_preparation, migration
+from fournines.layers.compute import broker, encryption, hardware, host_memory, host_preparation, migration
 from fournines.layers.compute.health import LIBVIRT_UNIT as LIBVIRT_UNIT
 from fournines.layers.compute.health import METADATA_UNIT as METADATA_UNIT
 from fournines.layers.compute.health import NOVA_UNIT as NOVA_UNIT
@@ -102,7 +101,7 @@ def _pci_aliases(site: Site) -> tuple[str, ...]:
 
 def _nova_config(site: Site, spec: ComputeSpec, node: Node) -> ini.Document:
     cluster = site.cluster
-    messaging = oslo.messaging(site, BrokerAccount("nova", "api.nova.broker"))
+    messaging = oslo.messaging(site, broker.nova(cluster))
     hypervisor = spec.hypervisor_of(node.name)
     emulated: oslo.Section = {"cpu_mode": "none", "tb_cache_size": 64} if hypervisor == "qemu" else {}
     return ini.oslo(hardware.with_options(spec.hardware_of(node.name), _pci_aliases(site), {
@@ -110,7 +109,7 @@ def _nova_config(site: Site, spec: ComputeSpec, node: Node) -> ini.Document:
             "use_stderr": True,
             "host": node.name,
             "my_ip": node.management,
-            "state_path": "/var/lib/nova",
+            "state_path": migration.STATE_PATH,
             "compute_driver": "libvirt.LibvirtDriver",
             **(_USAGE_AUDIT if "ceilometer" in cluster.specs.api.services else {}),
             "resume_guests_state_on_host_boot": True,
@@ -194,9 +193,9 @@ def _metadata(site: Site, node: Node) -> tuple[NodeFile, ...]:
         },
         "agent": {"root_helper": "env"},
         "oslo_concurrency": {"lock_path": "/var/lib/neutron/lock"},
-        "ovn": {"ovn_sb_connection": backends.ovn_remotes(cluster, backends.SOUTHBOUND_PORT),
+        "ovn": {"ovn_sb_connection": backends.chassis_remotes(cluster, node),
                 "ovsdb_probe_interval": backends.ovn_probe_ms(cluster),
-                **oslo.ovn_tls(cluster, tls.NODE, "sb")},
+                **oslo.ovn_tls(cluster, tls.of_chassis(node), "sb")},
         "ovs": {"ovsdb_connection": _LOCAL_OVSDB},
     })
     command = (site.release.program("neutron-ovn-metadata-agent"), f"--config-file={config}")
