@@ -1,4 +1,4 @@
-"""Rotate the services' passwords, Corosync's key, the Fernet keys or the certificates.
+"""Rotate passwords, shared keys, the Erlang cookie, Corosync's key, the Fernet keys or the certificates.
 
 Each stage changes the secret store in one write and then applies it. Every state of the store is a complete
 blueprint, so an ordinary apply is safe at any point, and a second run continues from the store.
@@ -17,7 +17,7 @@ from fournines.api.operations.fernet_state import (
     require_applied,
     too_early_s,
 )
-from fournines.api.operations.operation import Apply, Context, Local, Operation, Stage
+from fournines.api.operations.operation import Apply, Context, Local, Operation, Stage, Steps
 from fournines.api.operations.settled import pending_changes, require_settled
 from fournines.cluster import rotation
 from fournines.cluster.needs import TLS_AUTHORITY, SecretKind, SecretNeed
@@ -26,16 +26,22 @@ from fournines.cluster.secrets import generate
 from fournines.cluster.tls import authority
 from fournines.engine.compile import compile
 from fournines.errors import Refused
-from fournines.layers import LAYERS, tls
+from fournines.layers import LAYERS, backends, tls
 from fournines.layers.api.records import DRILL_SECRET, rotated_users
-from fournines.layers.api.services import heat
+from fournines.layers.api.services import heat, horizon
 from fournines.layers.api.services.keystone import FERNET_SECRET
+from fournines.layers.api.services.logins import openid
 from fournines.layers.api.services.telemetry import aodh, ceilometer_agents
+from fournines.layers.api.settings import TOKEN_CACHE_SECRET
+from fournines.layers.backup import copies
+from fournines.layers.compute import migration
 from fournines.layers.database import DRILL
 from fournines.layers.host import expiry
 from fournines.layers.layer import Site
 from fournines.layers.membership.fencing import KEY_SECRET
+from fournines.layers.messaging import cookie
 from fournines.layers.messaging.accounts import DRILL_ACCOUNT
+from fournines.layers.messaging.artifacts import COOKIE_SECRET
 
 FIXED_ACCOUNTS = {"drills": (DRILL_SECRET, DRILL.secret, DRILL_ACCOUNT.secret),
                   "heat": (heat.IDENTITY_SECRET, heat.STACK_DOMAIN.secret),
@@ -44,6 +50,12 @@ FIXED_ACCOUNTS = {"drills": (DRILL_SECRET, DRILL.secret, DRILL_ACCOUNT.secret),
 _MEANWHILE = {"drills": "a drill that is running fails",
               "heat": "until Heat has restarted, it refuses requests, and stacks that are in progress fail",
               "telemetry": "until Aodh and Ceilometer have restarted, alarms wait and samples are lost"}
+SHARED_KEYS = {backends.METADATA_SECRET: "instances get no metadata", migration.SECRET: "migrations fail",
+               copies.SECRET: "backups are not copied", TOKEN_CACHE_SECRET: "more tokens go to Keystone",
+               horizon.KEY_SECRET: "the dashboard's sessions end",
+               openid.COOKIE_SECRET: "logins through OpenID Connect fail"}
+"""The keys that no stored data depend on, each with what happens while nodes have different ones."""
+_FORMER_COOKIE = f"{COOKIE_SECRET}.former"   # between rotations, it equals the cookie
 
 
 def rotate_passwords(only: Collection[Accounts] = (), *, on_lab: bool = False) -> Operation:
@@ -57,6 +69,21 @@ def rotate_accounts(only: Collection[str] = (), *, on_lab: bool = False) -> Oper
     name = " --only ".join(("rotate accounts", *sorted(set(only))))
     return Operation(name, partial(_account_stages, only, on_lab),
                      "Change these passwords? The old ones stop working before their services restart")
+
+
+def rotate_shared_keys(only: Collection[str] = SHARED_KEYS, *, on_lab: bool = False) -> Operation:
+    """Replace those of ``SHARED_KEYS`` that the cluster has and that are in ``only``."""
+    return Operation("rotate shared-keys", partial(_shared_key_stages, only, on_lab), "Replace these keys?")
+
+
+def rotate_cookie(*, on_lab: bool = False) -> Operation:
+    """Replace the brokers' Erlang cookie."""
+    return Operation("rotate cookie", partial(_cookie_stages, on_lab))
+
+
+def revoke_tokens() -> Operation:
+    """Rotate the Fernet keys three times, after which none of today's is left."""
+    return Operation("rotate fernet", _revocation_stages)
 
 
 def rotate_corosync_key() -> Operation:
@@ -186,12 +213,57 @@ async def _account_stages(only: Collection[str], on_lab: bool, context: Context)
     await context.skip_lost_computes("They get the new passwords with the next apply")
     for kind in kinds:
         context.notice(_MEANWHILE[kind])
-    names = [name for kind in kinds for name in present[kind]]
-    install = Apply(f"set the passwords{_restarts(context, names)}")
+    return await _in_place(context, [name for kind in kinds for name in present[kind]],
+                           f"new passwords for {', '.join(kinds)}")
+
+
+async def _shared_key_stages(only: Collection[str], on_lab: bool, context: Context) -> Sequence[Stage]:
+    if on_lab:
+        refuse_shared_lab(context.opened)
+    names = [name for name in SHARED_KEYS if name in only and name in context.site.secrets]
+    if not names:
+        raise Refused(f"the cluster {context.opened.cluster.name} has no such keys",
+                      hint="they belong to the layers api, compute and backup")
+    await context.skip_lost_computes("They get the new keys with the next apply")
+    context.notice(f"until every node has the new keys, {'; '.join(SHARED_KEYS[name] for name in names)}")
+    return await _in_place(context, names, "new keys")
+
+
+async def _in_place(context: Context, names: Sequence[str], what: str) -> Sequence[Stage]:
+    install = Apply(f"install the {what}{_restarts(context, names)}")
     if await _is_generated(context, names):
         return [install]
-    return [Local(f"generate new passwords for {', '.join(kinds)}",
-                  partial(_replace, SecretKind.PASSWORD, names)), install]
+    return [Local(f"generate {what}", partial(_replace, SecretKind.PASSWORD, names)), install]
+
+
+async def _cookie_stages(on_lab: bool, context: Context) -> Sequence[Stage]:
+    """The brokers must have the cookie before an apply writes it, so the store keeps the former one."""
+    def former(context: Context) -> str:
+        return context.store.get(_FORMER_COOKIE) or context.site.secret(COOKIE_SECRET)
+
+    async def begin(context: Context) -> None:
+        new = generate(SecretNeed(COOKIE_SECRET, SecretKind.ERLANG_COOKIE))
+        context.store.put({_FORMER_COOKIE: (SecretKind.ERLANG_COOKIE, former(context)),
+                           COOKIE_SECRET: (SecretKind.ERLANG_COOKIE, new)})
+
+    async def forget(context: Context) -> None:
+        context.store.put({_FORMER_COOKIE: (SecretKind.ERLANG_COOKIE, context.site.secret(COOKIE_SECRET))})
+
+    cluster = context.opened.cluster
+    if COOKIE_SECRET not in context.site.secrets:
+        raise Refused(f"the cluster {cluster.name} does not run RabbitMQ",
+                      hint="only clusters with the layer messaging have its cookie")
+    if on_lab:
+        refuse_shared_lab(context.opened)
+    await context.skip_lost_computes("They do not use this cookie")
+    stages: list[Stage] = []
+    if former(context) == context.site.secret(COOKIE_SECRET):
+        await require_settled(context, await pending_changes(context))
+        stages.append(Local("generate a new cookie", begin))
+    return [*stages,
+            Steps("give it to the running brokers", lambda now: cookie.switch(now.site, former(now))),
+            Apply("restart the brokers one at a time, which ends connections that began with the old one"),
+            Local("forget the old cookie", forget), *update_scheduled_backups(context)]
 
 
 async def _corosync_stages(context: Context) -> Sequence[Stage]:
@@ -244,6 +316,15 @@ async def _fernet_stages(install: bool, context: Context) -> Sequence[Stage]:
             context.notice(f"rotated; to install the keys on the nodes: fournines apply {opened.file}")
 
     return [Local("promote the staged key in the secret store, and stage a new one", promote), *last]
+
+
+async def _revocation_stages(context: Context) -> Sequence[Stage]:
+    async def promote(context: Context) -> None:
+        promote_staged_key(context.opened, context.store, context.via)
+
+    context.notice("all tokens are revoked, so users log in again, and long operations such as backups fail")
+    again = (Local("promote the staged key again", promote), Apply("install the keys"))
+    return [*await _fernet_stages(True, context), *again, *again]
 
 
 async def _certificate_stages(install: bool, context: Context) -> Sequence[Stage]:

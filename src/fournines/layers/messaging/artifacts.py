@@ -73,6 +73,11 @@ def replicas(members: int) -> int:
     return min(members, 5)
 
 
+def cookie_file(site: Site) -> NodeFile:
+    """The broker reads it at its start, and its tools each time."""
+    return NodeFile(COOKIE, site.secret(COOKIE_SECRET).encode(), 0o400, "rabbitmq", "rabbitmq", secret=True)
+
+
 def definitions(site: Site, queue_type: str = "quorum") -> bytes:
     """The accounts and policies that a broker loads at its start."""
     found = site_definitions(site, queue_type)
@@ -85,7 +90,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     """Everything that the broker on ``node`` reads."""
     spec = site.cluster.spec(MessagingSpec) or MessagingSpec()
     return (
-        NodeFile(COOKIE, site.secret(COOKIE_SECRET).encode(), 0o400, "rabbitmq", "rabbitmq", secret=True),
+        cookie_file(site),
         NodeFile(CONFIG, rabbitmq.emit(_config(site, node, spec)).encode()),
         NodeFile(ADVANCED, erlang.emit(_advanced(site, node)).encode()),
         NodeFile(ENVIRONMENT, environment.emit(_environment(site, node, spec)).encode()),

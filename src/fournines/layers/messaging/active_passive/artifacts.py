@@ -12,8 +12,6 @@ from fournines.layers.messaging.artifacts import (
     ADVANCED,
     BROKER_DROP_IN,
     CONFIG,
-    COOKIE,
-    COOKIE_SECRET,
     DATADIR,
     DEFINITIONS,
     ENVIRONMENT,
@@ -22,6 +20,7 @@ from fournines.layers.messaging.artifacts import (
     LOAD_CODE,
     PORT,
     WRITTEN,
+    cookie_file,
     definitions,
     evaluating,
 )
@@ -56,7 +55,7 @@ def vip_of(cluster: Cluster, spec: MessagingSpec) -> Vip:
 def files(site: Site, spec: MessagingSpec) -> tuple[NodeFile, ...]:
     """Everything that the broker reads."""
     return (
-        NodeFile(COOKIE, site.secret(COOKIE_SECRET).encode(), 0o400, "rabbitmq", "rabbitmq", secret=True),
+        cookie_file(site),
         NodeFile(CONFIG, rabbitmq.emit(_config(site, spec)).encode()),
         NodeFile(ADVANCED, erlang.emit(_advanced()).encode()),
         NodeFile(ENVIRONMENT, environment.emit(_environment(spec)).encode()),
