@@ -41,6 +41,15 @@ def test_the_drills_work_with_new_passwords(plane: ControlPlane) -> None:
     plane.assert_no_plan()
 
 
+def test_no_message_is_lost_while_the_cookie_is_rotated(plane: ControlPlane) -> None:
+    old = plane.secrets()["messaging.cookie"]
+    plane.under_load("fournines rotate cookie")
+    cookies = {on(plane.lab, node, "rabbitmqctl", "eval", "erlang:get_cookie().").strip("'\n")
+               for node in ("ctl1", "ctl2", "ctl3")}
+    assert cookies == {plane.secrets()["messaging.cookie"]} - {old}
+    plane.assert_no_plan()
+
+
 @pytest.mark.only_on(RELEASES[0])
 def test_a_killed_rotation_leaves_a_working_cluster_and_is_finished(plane: ControlPlane) -> None:
     before = users(plane)

@@ -45,6 +45,9 @@ def add_to(rotating: typer.Typer) -> None:
     rotating.command()(accounts)
     rotating.command()(admin)
     rotating.command()(corosync)
+    rotating.command()(cookie)
+    rotating.command()(shared_keys)
+    rotating.command()(node)
 
 
 def passwords(
@@ -130,6 +133,68 @@ def corosync(file: MaybeFile = None, dry_run: DryRun = False, as_json: JsonOpera
 
     return run_operation(open_cluster(file), rotate_corosync_key(), dry_run=dry_run, as_json=as_json, via=via,
                          ssh_config=ssh_config, verbose=verbose, yes=yes)
+
+
+def cookie(
+    file: MaybeFile = None,
+    dry_run: DryRun = False, as_json: JsonOperation = False, via: ViaOption = Via.AUTO,
+    ssh_config: SshConfig = None, verbose: Verbose = False, yes: Yes = False,
+    work_timeout: WorkTimeout = None,
+) -> int:
+    """Replace RabbitMQ's Erlang cookie. The brokers take it while they run, and then restart one at a time.
+
+    After an interruption, run this command again before any `apply`.
+
+    Example: `fournines rotate cookie`
+    """
+    from fournines.api.operations.rotation import rotate_cookie
+    from fournines.cli.operations.run import run_operation
+
+    opened = open_for_restarts(file, work_timeout)
+    return run_operation(opened, rotate_cookie(on_lab=is_lab(opened, via)), dry_run=dry_run,
+                         as_json=as_json, via=via, ssh_config=ssh_config, verbose=verbose, yes=yes)
+
+
+def shared_keys(
+    file: MaybeFile = None,
+    dry_run: DryRun = False, as_json: JsonOperation = False, via: ViaOption = Via.AUTO,
+    ssh_config: SshConfig = None, verbose: Verbose = False, yes: Yes = False,
+    work_timeout: WorkTimeout = None,
+) -> int:
+    """Replace the keys of metadata, migrations, backups' copies, the token cache and browsers' sessions.
+
+    Each of those fails until all nodes have its new key. Instances keep running.
+
+    Example: `fournines rotate shared-keys --dry-run`
+    """
+    from fournines.api.operations.rotation import rotate_shared_keys
+    from fournines.cli.operations.run import run_operation
+
+    opened = open_for_restarts(file, work_timeout)
+    return run_operation(opened, rotate_shared_keys(on_lab=is_lab(opened, via)), dry_run=dry_run,
+                         as_json=as_json, via=via, ssh_config=ssh_config, verbose=verbose, yes=yes)
+
+
+def node(
+    name: Annotated[str, typer.Argument(metavar="NODE", help="The node that was broken into.")],
+    file: MaybeFile = None,
+    dry_run: DryRun = False, as_json: JsonOperation = False, via: ViaOption = Via.AUTO,
+    ssh_config: SshConfig = None, verbose: Verbose = False, yes: Yes = False,
+    work_timeout: WorkTimeout = None,
+) -> int:
+    """Rotate all passwords, keys and certificates that a node has held, and name those that cannot be.
+
+    The node gets the new ones too, so reinstall it first with `node replace`. A node that is only a compute
+    may be off instead. An interrupted run continues when repeated.
+
+    Examples: `fournines rotate node cmp1 --dry-run` · `fournines rotate node ctl2 cluster.yaml`
+    """
+    from fournines.api.operations.node_rotation import rotate_node
+    from fournines.cli.operations.run import run_operation
+
+    opened = open_for_restarts(file, work_timeout)
+    return run_operation(opened, rotate_node(name, on_lab=is_lab(opened, via)), dry_run=dry_run,
+                         as_json=as_json, via=via, ssh_config=ssh_config, verbose=verbose, yes=yes)
 
 
 def fernet(file: MaybeFile = None, install: Install = False, dry_run: DryRun = False, yes: Yes = False,

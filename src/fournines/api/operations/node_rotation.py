@@ -1,0 +1,117 @@
+"""Rotate every secret that one node has held, for after a break-in. It runs the other rotations in turn."""
+
+from __future__ import annotations
+
+import copy
+from collections.abc import Collection, Sequence
+from dataclasses import replace
+from functools import partial
+from itertools import chain
+
+from fournines.api.context import Opened
+from fournines.api.operations import administrator, certificates, rotation
+from fournines.api.operations.fernet_state import refuse_shared_lab
+from fournines.api.operations.operation import Context, Local, Operation, Stage
+from fournines.blueprint.files import NodeFile
+from fournines.blueprint.node_names import name_list
+from fournines.cluster.needs import SecretKind
+from fournines.errors import Refused
+from fournines.layers.api.records import ADMIN_SECRET
+from fournines.layers.api.services.keystone import FERNET_SECRET
+from fournines.layers.ceph.topology import FSID_SECRET
+from fournines.layers.host.artifacts import OWNER_SECRET
+from fournines.layers.layer import Site
+from fournines.layers.membership.fencing import KEY_SECRET
+from fournines.layers.messaging.artifacts import COOKIE_SECRET
+
+_PUBLIC = (OWNER_SECRET, FSID_SECRET, ".ca", ".certificate", ".conf")   # the ends of names that open nothing
+_DONE = "done"
+
+
+def rotate_node(name: str, *, on_lab: bool = False) -> Operation:
+    """Rotate what the cluster file gives to that node. Its result names the secrets that stay."""
+    return Operation(f"rotate node {name}", partial(_stages, name, on_lab),
+                     f"Rotate them? {name} gets the new secrets too, so it must be reinstalled or off")
+
+
+def rotations(site: Site, held: set[str]) -> list[tuple[set[str], Operation]]:
+    """The rotations that cover any of these secrets, in order, each with those that it covers. Tokens are
+    revoked last, when no old password gives a new one."""
+    services = {kind: names for kind, names in rotation.service_accounts(site).items() if held & set(names)}
+    fixed = {kind: names for kind, names in rotation.fixed_accounts(site).items() if held & set(names)}
+    issued = [need.name for need in site.exchange.secrets if need.kind is SecretKind.TLS_CERTIFICATE]
+    every = (
+        (chain(*services.values()), rotation.rotate_passwords(services)),
+        (chain(*fixed.values()), rotation.rotate_accounts(fixed)),
+        ((ADMIN_SECRET,), administrator.rotate_admin_password()),
+        (rotation.SHARED_KEYS, rotation.rotate_shared_keys(held)),
+        ((COOKIE_SECRET,), rotation.rotate_cookie()),
+        ((KEY_SECRET,), rotation.rotate_corosync_key()),
+        (issued, certificates.replace_ca()),
+        ((FERNET_SECRET,), rotation.revoke_tokens()),
+    )
+    return [(covered, operation) for names, operation in every if (covered := held.intersection(names))]
+
+
+def held_by(opened: Opened, site: Site, node: str) -> set[str]:
+    """The secrets on which the node's files and steps depend, which includes keys that are derived from one.
+    A controller could have read any."""
+    def given(without: Collection[str]) -> tuple[Sequence[NodeFile], object]:
+        known = {name: value for name, value in site.secrets.items() if name not in without}
+        blueprint = opened.blueprint_with_placeholders(known)
+        return blueprint.files[node], [step.do.get(node) for step in blueprint.steps]
+
+    def among(names: Sequence[str]) -> set[str]:
+        if given(names) == whole:
+            return set()
+        half = len(names) // 2
+        return among(names[:half]) | among(names[half:]) if half else set(names)
+
+    needs = [need for need in site.exchange.secrets
+             if need.kind is not SecretKind.TLS_AUTHORITY and not need.name.endswith(_PUBLIC)]
+    if node in site.controllers:
+        return {need.name for need in needs}
+    whole = given(())
+    # Each comparison compiles the cluster, so it is only for the secrets that are not found more easily.
+    text = b"".join(file.content for file in whole[0])
+    found = {need.name for need in needs if need.subject == node
+             or (need.kind is not SecretKind.GIVEN and site.secret(need.name).encode() in text)}
+    return found | among([need.name for need in needs
+                          if need.name not in found and need.kind is not SecretKind.TLS_CERTIFICATE])
+
+
+async def _stages(node: str, on_lab: bool, context: Context) -> Sequence[Stage]:
+    opened, site = context.opened, context.site
+    if node not in (names := [each.name for each in opened.cluster.nodes]):
+        raise Refused(f"the cluster {opened.cluster.name} has no node {node}",
+                      hint=f"name one of {name_list(names)}. For a removed node, name one with its roles")
+    if on_lab:
+        refuse_shared_lab(opened)
+    await context.skip_lost_computes("They keep the old secrets until the next apply")
+    held = held_by(opened, site, node)
+    parts = rotations(site, held)
+    staying = sorted(held.difference(*(covered for covered, _ in parts)))
+    context.result.update(rotated=sorted(held.difference(staying)), not_rotated=staying)
+    if staying:
+        context.notice(f"{node} has held these secrets too, which are not rotated: {', '.join(staying)}")
+    stages: list[Stage] = []
+    for _, operation in parts:
+        if operation.name not in context.remember(_DONE, list[str]()):
+            own = await operation.stages(_context_of(operation, context, is_next=not stages))
+            stages += [*(replace(each, title=f"{operation.name}: {each.title}") for each in own),
+                       Local(f"{operation.name}: record that it is done", partial(_record, operation.name))]
+    return stages
+
+
+def _context_of(operation: Operation, context: Context, *, is_next: bool) -> Context:
+    """Only the next rotation checks the cluster, which it may have left unsettled itself. The others begin
+    after an apply that has succeeded."""
+    own = copy.copy(context)
+    own.remembered = context.remember(operation.name, {})
+    if not is_next:
+        own.blueprint = replace(context.blueprint, steps=(), invariants=())
+    return own
+
+
+async def _record(name: str, context: Context) -> None:
+    context.remember(_DONE, list[str]()).append(name)
