@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from fournines.api.context import open_cluster
+from fournines.artifacts import ceph_conf
 from fournines.blueprint.snapshot import Absent, Gone, Snapshot
 from fournines.cluster.identity import identity_file
 from fournines.cluster.secrets import open_store
@@ -104,6 +105,18 @@ def test_osds_replicate_on_the_cluster_network_and_across_racks(build):
                  "crush_location = root=default rack=rack_row_2_3 host=osd1"):
         assert f"{line}\n" in text
     assert "osd_memory_target" not in text
+
+
+@pytest.mark.parametrize(("old", "new", "mode"), [
+    ("", "", "secure"), ("  ceph:\n", "  ceph:\n    secure_mode: false\n", None),
+    ("tls: {}", "tls: false", None)])
+def test_with_tls_daemons_and_clients_accept_only_the_secure_mode(tmp_path, old, new, mode):
+    text = (Path(__file__).parents[3] / "examples" / "cloud.yaml").read_text()
+    (tmp_path / "cluster.yaml").write_text(text.replace(old, new))
+    blueprint = open_cluster(tmp_path / "cluster.yaml").blueprint_with_placeholders()
+    for node in ("ctl1", "cmp1"):
+        found = {entry.key: entry.value for entry in ceph_conf.parse(config(blueprint, node))}
+        assert {found.get(f"global.ms_{peer}_mode") for peer in ("client", "service", "cluster")} == {mode}
 
 
 def test_files_and_devices_mix_and_only_nodes_with_devices_get_production_settings(build):

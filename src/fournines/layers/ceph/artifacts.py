@@ -28,6 +28,10 @@ _EMPTY_BCRYPT = (b"# Hides bcrypt from ceph-mgr. Every module imports it, and Py
 
 Options = Mapping[str, Scalar]
 
+# Without these, daemons and clients accept both modes. So one node after the other can take them, and a
+# client that started earlier changes to the secure mode when it reconnects.
+_SECURE: Options = {f"ms_{peer}_mode": "secure"
+                    for peer in ("client", "service", "cluster", "mon_client", "mon_service", "mon_cluster")}
 # For every server of a lab. Its disk is that of a workstation, and one stall would be a warning for a day.
 _SHARED_DISK: Options = {"mon_data_avail_warn": 10, "bluestore_slow_ops_warn_lifetime": 60,
                          "bdev_stalled_read_warn_lifetime": 60}
@@ -67,6 +71,7 @@ def config(cluster: Cluster, ceph: Topology, node: Node) -> str:
         "fsid": ceph.fsid,
         "mon_host": " ".join(monitor_addresses(cluster.node(name), network) for name in ceph.monitors),
         **dict.fromkeys(("auth_cluster_required", "auth_service_required", "auth_client_required"), "cephx"),
+        **(_SECURE if cluster.tls.backends and ceph.spec.secure_mode else {}),
         **{name: value for name, value in timers.items() if name.startswith("mon_client_")}}
     sections: dict[str, Options] = {"global": shared}
     address = node.addresses.get(network)   # a mere client may have none

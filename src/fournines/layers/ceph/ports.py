@@ -10,7 +10,8 @@ from fournines.cluster.topology import STORAGE, Cluster
 from fournines.layers.ceph import topology
 from fournines.layers.ceph.spec import CephSpec
 
-_MONITOR_PORTS = {3300: "v2", 6789: "v1"}
+_SECURE = "secure mode"
+_MONITOR_PORTS = {3300: ("v2", _SECURE), 6789: ("v1", "none")}
 _FIRST, _LAST = 6800, 7568   # ms_bind_port_min and ms_bind_port_max
 
 
@@ -21,11 +22,12 @@ def ports(cluster: Cluster, requests: Exchange) -> Iterator[Port]:
         return
     monitors, storage = tuple(map(cluster.node, topology.monitors(cluster))), cluster.with_role(STORAGE)
     clients = (Source.NODES, Source.BACKEND_CLIENTS)
-    for number, protocol in _MONITOR_PORTS.items():
+    for number, (protocol, encryption) in _MONITOR_PORTS.items():
         yield Port(number, f"Ceph monitor, protocol {protocol}", monitors, spec.public_network, clients,
-                   "cephx")
+                   "cephx", encryption)
     servers = (*monitors, *(node for node in storage if node not in monitors))
-    yield Port(_FIRST, "Ceph OSDs and manager", servers, spec.public_network, clients, "cephx", last=_LAST)
+    yield Port(_FIRST, "Ceph OSDs and manager", servers, spec.public_network, clients, "cephx", _SECURE,
+               last=_LAST)
     if "replication" in cluster.networks:
         yield Port(_FIRST, "Ceph OSD replication", storage, "replication", (Source.STORAGE,), "cephx",
-                   last=_LAST)
+                   _SECURE, last=_LAST)

@@ -8,7 +8,16 @@ from dataclasses import dataclass, field
 from typing import Annotated
 
 from fournines.blueprint.contribution import RbdClient
-from fournines.cluster.changes.impact import ADDED, NEEDED, SHRINKS, Case, Edit, disruptive, impossible
+from fournines.cluster.changes.impact import (
+    ADDED,
+    HARMLESS,
+    NEEDED,
+    SHRINKS,
+    Case,
+    Edit,
+    disruptive,
+    impossible,
+)
 from fournines.cluster.notation import USER_PATTERN, Wrong, shown
 from fournines.cluster.specs import BACKUP_USER
 from fournines.cluster.topology import STORAGE
@@ -99,6 +108,7 @@ class CephSpec:
     node_db_devices: those of storage nodes that differ, by node name. A node in node_devices has only these.
     db_size: the size of each DB, such as 120GiB, to leave room for later OSDs.
     public_network: the network in which clients reach the monitors and OSDs.
+    secure_mode: with TLS behind the VIPs, encrypt Ceph's traffic too. An external cluster decides by itself.
     """
 
     CHANGES = (NEEDED, _LATE)
@@ -114,6 +124,7 @@ class CephSpec:
     node_db_devices: Annotated[Mapping[str, tuple[str, ...]], _DB] = field(default_factory=dict)
     db_size: Annotated[str, _DB_SIZE] = ""
     public_network: Annotated[str, _NETWORK] = "management"
+    secure_mode: Annotated[bool, HARMLESS] = True
 
     def __post_init__(self) -> None:
         given = [name for name in ("devices", "file_size", "node_devices", "node_file_size", "external")
@@ -138,6 +149,8 @@ class CephSpec:
         for name in self.device_classes.values():
             if not _NAME.fullmatch(name):
                 raise Wrong(f"has the device class {shown(name)}", "write ssd, hdd or nvme")
+        if self.external and not self.secure_mode:
+            raise Wrong("has both external and secure_mode", "set the modes in the external ceph.conf")
         if not self.public_network or (self.external and self.public_network != "management"):
             raise Wrong(f"has public_network {shown(self.public_network)}",
                         "name a network, or remove it; an external cluster's ceph.conf has its addresses")
