@@ -12,6 +12,7 @@ from dataclasses import dataclass, field, fields
 from typing import TYPE_CHECKING, ClassVar, TypeAlias
 
 if TYPE_CHECKING:
+    from fournines.distros.ceph import Package
     from fournines.distros.environment import Wheel
 
 JsonValue: TypeAlias = "bool | int | float | str | list[JsonValue] | dict[str, JsonValue] | None"
@@ -309,6 +310,19 @@ class SendWheels(Request):
 
     def describe(self) -> str:
         return f"send {len(self.wheels)} wheels"
+
+
+@dataclass(frozen=True, slots=True)
+class SendPackages(Request):
+    """Put Debian packages in ``directory``, without installing them. It is handled like ``SendWheels``."""
+
+    verb: ClassVar[str] = "send_packages"
+    directory: str
+    packages: tuple[Package, ...] = field(repr=False)
+    mirrors: tuple[str, ...]
+
+    def describe(self) -> str:
+        return f"send {len(self.packages)} packages"
 
 
 @dataclass(frozen=True, slots=True)

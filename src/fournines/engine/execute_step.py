@@ -16,6 +16,7 @@ from fournines.blueprint.requests import (
     MakeDirectory,
     Request,
     SendFile,
+    SendPackages,
     SendWheels,
     Unit,
     WriteFile,
@@ -24,7 +25,7 @@ from fournines.blueprint.snapshot import Snapshot, combined
 from fournines.blueprint.steps import Gate, On, Pause, Step
 from fournines.engine.compile import Blueprint
 from fournines.engine.configuration.crashes import Crashed, FormerFiles, Watch
-from fournines.engine.environment import wheels
+from fournines.engine.environment import packages, wheels
 from fournines.engine.events import ActionBegan, ActionWaiting, Event
 from fournines.engine.observe import Asked, consulted, observe_twice
 from fournines.engine.steps.decide import (
@@ -224,6 +225,10 @@ class Acting:
             elif isinstance(send := batch[0], SendWheels):
                 for wheel in send.wheels:   # one at a time, because each is held in memory
                     await self._run(name, (await asyncio.to_thread(wheels.as_file, wheel, send.directory),))
+            elif isinstance(send, SendPackages):
+                for package in send.packages:
+                    file = await asyncio.to_thread(packages.as_file, package, send.directory)
+                    await self._run(name, (file,))
             elif isinstance(send, SendFile):
                 for piece in _pieces(send):
                     await self._run(name, (piece,))

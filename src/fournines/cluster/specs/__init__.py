@@ -128,6 +128,7 @@ class Firewall:
 @dataclass(frozen=True, slots=True)
 class Host:
     hosts: Mapping[str, IPv4Address] = field(default_factory=dict)
+    mirror: str = ""
     proxy: str = ""
     no_proxy: tuple[str, ...] = ()
 

@@ -1,1 +1,1 @@
-"""Install a release from its lock: the workstation fetches the wheels, and each node unpacks its own."""
+"""Install a release from its lock: the workstation fetches what it pins, and each node unpacks its own."""

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import hashlib
 import os
 import sys
 import tempfile
@@ -12,8 +11,10 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from fournines.blueprint.requests import SendWheels, WriteFile
+from fournines.blueprint.requests import SendPackages, SendWheels, WriteFile
 from fournines.distros.environment import Wheel
+from fournines.engine.environment import packages
+from fournines.engine.environment.cache import cache_of, sha256_of
 from fournines.errors import FourninesError, Interrupted
 
 if TYPE_CHECKING:
@@ -26,17 +27,12 @@ _TICK_S, _NOTICE_S, _LAST_LINES = 0.25, 15.0, 6
 
 def cache() -> Path:
     """It has a folder for each wheel, named by its SHA-256, and may be copied to another machine."""
-    return Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "fournines" / "wheels"
-
-
-def _sha256(path: Path) -> str:
-    with path.open("rb") as file:
-        return hashlib.file_digest(file, "sha256").hexdigest()
+    return cache_of("wheels")
 
 
 def cached(wheel: Wheel) -> Path | None:
     """Its file, unless that is missing or damaged."""
-    return next((path for path in (cache() / wheel.sha256).glob("*.whl") if _sha256(path) == wheel.sha256),
+    return next((path for path in (cache() / wheel.sha256).glob("*.whl") if sha256_of(path) == wheel.sha256),
                 None)
 
 
@@ -50,10 +46,11 @@ def as_file(wheel: Wheel, directory: str) -> WriteFile:
 
 async def fetch_for(plan: Plan, blueprint: Blueprint, notice: Callable[[str], None],
                     stop: asyncio.Event | None = None) -> None:
-    """Fetch the wheels that the plan will send."""
-    await fetch((request for step in plan.steps for do in (blueprint.step(step.name).do,)
-                 for action in step.actions for request in do[action.node]
-                 if isinstance(request, SendWheels)), notice, stop)
+    """Fetch the wheels and the Debian packages that the plan will send."""
+    requests = [request for step in plan.steps for do in (blueprint.step(step.name).do,)
+                for action in step.actions for request in do[action.node]]
+    await fetch((each for each in requests if isinstance(each, SendWheels)), notice, stop)
+    await packages.fetch((each for each in requests if isinstance(each, SendPackages)), notice, stop)
 
 
 async def fetch(requests: Iterable[SendWheels], notice: Callable[[str], None],
@@ -115,7 +112,7 @@ def _requirement(wheel: Wheel) -> str:
 
 def _keep(work: Path) -> None:
     for path in work.glob("*.whl"):
-        folder = cache() / _sha256(path)
+        folder = cache() / sha256_of(path)
         folder.mkdir(exist_ok=True)
         path.replace(folder / path.name)
 
