@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from lab.ceph import assert_runs_the_locked_release
 from lab.conftest import on
 from lab.controlplane import ControlPlane, one_at_a_time
 
@@ -37,6 +38,11 @@ def read_image(plane: ControlPlane, node: str, name: str) -> str:
 def test_a_second_apply_has_nothing_to_do(plane: ControlPlane) -> None:
     plane.wait_healthy()
     plane.assert_no_plan()
+
+
+def test_the_daemons_run_the_locked_release_and_leave_nothing_to_upgrade(plane: ControlPlane) -> None:
+    assert_runs_the_locked_release(plane)
+    assert "nothing to do" in plane.run("upgrade", "--no-refresh", "--dry-run").out
 
 
 def test_a_user_has_only_the_access_that_was_requested(plane: ControlPlane) -> None:
@@ -87,6 +93,7 @@ def test_a_restore_rebuilds_the_monitors_from_the_osds(plane: ControlPlane, tmp_
     assert said.code == 0, said.out + said.err
     assert read_image(plane, "ctl2", "backed-up") == written
     assert on(plane.lab, "ctl3", "ceph", "auth", "get-key", "client.mirror") == key
+    assert_runs_the_locked_release(plane)
     plane.assert_no_plan()
 
 

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from lab.ceph import ceph
+from lab.ceph import assert_runs_the_locked_release, ceph
 from lab.conftest import eventually, on
 from lab.controlplane import EXAMPLE, ControlPlane
 
@@ -18,12 +18,6 @@ pytestmark = pytest.mark.on_lab("virtual-machine")
 FAILED_DISK, NEARLY_FULL = "every Ceph disk works and has an OSD", "no Ceph OSD or pool is nearly full"
 ALERTS = EXAMPLE.parents[1] / "monitoring" / "alerts.yml"
 SCRIPT = "/usr/lib/fournines/ceph_query.py"
-# As ceph-mgr does for its modules.
-IMPORT_TWICE = """
-import _interpreters
-for _ in range(2):
-    print(_interpreters.exec(_interpreters.create("legacy"), "import bcrypt"))
-"""
 
 
 def wait_for(holds: Callable[[], bool], what: str) -> None:
@@ -36,17 +30,10 @@ def verify(plane: ControlPlane, invariant: str) -> tuple[int, dict[str, object]]
 
 
 def test_the_manager_runs_its_modules_and_the_cluster_is_health_ok(plane: ControlPlane) -> None:
-    wait_for(lambda: not ceph(plane, "health")["checks"], "no health check fails")
-    assert ceph(plane, "health")["status"] == "HEALTH_OK"
+    wait_for(lambda: ceph(plane, "health")["status"] == "HEALTH_OK", "no health check fails")
+    assert_runs_the_locked_release(plane)
     assert ceph(plane, "balancer status")["active"] is True
     assert ".mgr" in ceph(plane, "osd pool ls")
-
-
-def test_the_manager_still_needs_an_empty_bcrypt(plane: ControlPlane) -> None:
-    fixed = "Debian has fixed this: remove BCRYPT from layers/ceph"
-    source = on(plane.lab, "ctl1", "cat", "/usr/share/ceph/mgr/mgr_util.py")
-    assert "import bcrypt" in source.splitlines(), fixed
-    assert "PyO3" in on(plane.lab, "ctl1", "python3", "-c", IMPORT_TWICE), fixed
 
 
 @pytest.mark.tool("promtool", "prometheus")
@@ -126,6 +113,7 @@ def test_a_failed_disk_does_not_block_apply_and_is_replaced(plane: ControlPlane)
     plane.wait_healthy()
     assert ceph(plane, "osd stat")["num_osds"] == 3
     assert db_volume() != former_db
+    assert_runs_the_locked_release(plane)
     assert verify(plane, FAILED_DISK)[1]["holds"] is True
     assert on(plane.lab, "ctl1", "sh", "-ec", "rados -p volumes get kept - | sha256sum; "
               "rados -p volumes rm kept") == digest

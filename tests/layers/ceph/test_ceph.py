@@ -149,7 +149,7 @@ def test_requests_for_one_user_are_merged_and_no_key_is_in_a_command_line(build)
     public += [each.content.decode() for items in blueprint.files.values() for each in items
                if not each.secret]
     assert not [key for key in keys if key in " ".join(public)]
-    assert not [path for path in files(blueprint, "osd1") if "admin" in path or "mon" in path]
+    assert not [path for path in files(blueprint, "osd1") if "admin" in path or "mon." in path]
 
 
 def test_verify_accepts_the_capabilities_of_an_earlier_version_and_apply_updates_them(build):

@@ -51,6 +51,14 @@ def test_a_missing_device_and_two_names_of_one_device_are_refused(tmp_path, monk
         assert problem in ceph_setup.summary(ceph_setup.states("fsid", named, 0))["problem"]
 
 
+def test_a_namespace_that_shares_its_drive_is_found_by_any_name(tmp_path):
+    for name in ("nvme0n1", "nvme0n2", "nvme1n1", "nvme10n1", "sdb"):
+        (tmp_path / name).touch()
+    (tmp_path / "alias").symlink_to("nvme0n2")
+    shared = {each.name for each in tmp_path.iterdir() if ceph_setup.shares_nvme_drive(str(each))}
+    assert shared == {"nvme0n1", "nvme0n2", "alias"}
+
+
 def test_a_monitor_store_is_not_replaced(block, tmp_path):
     (tmp_path / "mon/ceph-ctl1/store.db").mkdir(parents=True)
     with pytest.raises(Refused, match="is not empty"):

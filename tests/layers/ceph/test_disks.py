@@ -17,6 +17,7 @@ from fournines.api.operations import staging
 from fournines.api.operations.operation import Context
 from fournines.blueprint.requests import Run, RunInUnit, UnixAsk
 from fournines.blueprint.snapshot import Snapshot
+from fournines.engine import graph
 from fournines.errors import Refused
 from fournines.layers.ceph import backup, health, procedures
 from fournines.layers.ceph.node import ceph_rebuild, ceph_setup, wipe_disk
@@ -118,7 +119,7 @@ def test_a_lost_disk_is_a_warning_and_its_osd_is_not_awaited(host, now):
     found = report("/dev/xb")
     assert (found.prepared, found.usable, found.warning) == (True, True, "the disk of osd.1 has failed")
     assert ceph_setup.local_osds(1) == {"active": 0, "all_active": False, "rest_active": True,
-                                        "failed": ["1"]}
+                                        "failed": ["1"], "working": []}
 
 
 @pytest.mark.parametrize(("active", "restarts", "failed"),
@@ -270,7 +271,7 @@ def test_a_wipe_refuses_a_disk_in_use_and_must_be_told_of_an_osd(cloud):
 
 def test_the_modules_start_only_after_existing_data_are_held_in_place(cloud):
     blueprint = cloud.context.blueprint
-    assert procedures.HOLD in blueprint.step(procedures.ENABLE_MANAGERS).needs
+    assert procedures.HOLD in graph.ancestors(blueprint.needs, procedures.ENABLE_MANAGERS)
     earlier = health.ClusterState(True, True, "", True, "", {}, (), {}, ())   # from a released script
     seen = Snapshot({"ctl1": {health.CLUSTER: earlier}}, {})
     assert blueprint.step(procedures.HOLD).unless.evaluate(seen, "ctl1").truth is False

@@ -1,4 +1,4 @@
-"""Fill and verify the workstation's cache of wheels for a cluster file. It reaches no node."""
+"""Fill and verify the workstation's caches of wheels and packages for a cluster file. It reaches no node."""
 
 from __future__ import annotations
 
@@ -6,7 +6,8 @@ import asyncio
 from dataclasses import dataclass
 
 from fournines.api.context import Notify, Opened, ignore
-from fournines.engine.environment import install, wheels
+from fournines.engine.environment import install, packages, wheels
+from fournines.layers.ceph import trees
 
 
 @dataclass(frozen=True, slots=True)
@@ -19,18 +20,23 @@ class Filled:
     """As requirements with hashes."""
     fetched: int = 0
     """How many of them the cache lacked."""
+    packages: int = 0
+    """The number of Debian packages for Ceph's daemons. They are in the folder ``packages`` beside it."""
 
 
 def fetch_wheels(opened: Opened, *, everything: bool = False, on_notice: Notify = ignore) -> Filled:
     """With ``everything``, also the wheels of the services that the cluster does not use."""
     cluster, cache = opened.cluster, str(wheels.cache())
     environment = cluster.platform.release.environment
+    ceph = [trees.installation((cluster.specs.host.mirror,))[0]] if cluster.has_own_ceph else []
+    asyncio.run(packages.fetch(ceph, on_notice))
+    count = sum(len(each.packages) for each in ceph)
     if environment is None:
-        return Filled(cluster.release, cache)
+        return Filled(cluster.release, cache, packages=count)
     if everything:
         needed = environment.wheels(environment.parts)
     else:
         needed = tuple(install.wheels_of(opened.blueprint_with_placeholders().steps))
     missing = [wheel for wheel in needed if wheels.cached(wheel) is None]
     asyncio.run(wheels.fetch([install.sending(environment, needed, cluster.wheels.index)], on_notice))
-    return Filled(cluster.release, cache, tuple(map(str, needed)), len(missing))
+    return Filled(cluster.release, cache, tuple(map(str, needed)), len(missing), count)

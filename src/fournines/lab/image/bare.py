@@ -29,4 +29,5 @@ def bare_recipe(full: Recipe, distro: Distro) -> Recipe:
     # A name of its own, so that pruning counts these images separately.
     return replace(full, distro=f"{full.distro}-bare", packages=distro.base, files=tuple(files.items()),
                    hooks=(*(hook for hook in full.hooks if hook != REMOTE_HOOK), ("customize", fill)),
-                   leftovers=(*full.leftovers, "etc/apt/sources.list.d/*"), environment="", parts=())
+                   leftovers=(*full.leftovers, "etc/apt/sources.list.d/*"), environment="", parts=(),
+                   ceph="")

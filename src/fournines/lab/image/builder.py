@@ -14,9 +14,10 @@ import os
 import re
 import shutil
 import time
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from pathlib import Path
 
+from fournines.blueprint.requests import Run, WriteFile
 from fournines.distros import PLATFORMS
 from fournines.errors import GateTimeout
 from fournines.lab.events import Event, Progress
@@ -143,6 +144,8 @@ def _build(directory: Path, recipe: Recipe, progress: Progress, index: str = "")
         *(f"--{moment}-hook={command}" for moment, command in recipe.hooks)])
     if recipe.environment:
         _add_environment(root, recipe, index, progress)
+    if recipe.ceph:
+        _add_ceph(root, recipe, progress)
     progress(Event("image", "finishing"))
     _finish(root, recipe)
     (directory / "recipe.json").write_text(recipe.as_json())
@@ -157,8 +160,23 @@ def _add_environment(root: Path, recipe: Recipe, index: str, progress: Progress)
     send, unpack = install.requests(environment, recipe.parts, index)
     asyncio.run(wheels.fetch((send,), lambda text: progress(Event("image", text))))
     progress(Event("image", f"installing {len(send.wheels)} wheels of OpenStack {environment.release}"))
-    for wheel in send.wheels:
-        file = wheels.as_file(wheel, send.directory)
+    _unpack(root, (wheels.as_file(wheel, send.directory) for wheel in send.wheels), unpack)
+
+
+def _add_ceph(root: Path, recipe: Recipe, progress: Progress) -> None:
+    """Without the links, which ``apply`` makes."""
+    from fournines.engine.environment import packages
+    from fournines.layers.ceph import trees
+
+    mirrors = re.findall(rf"(https?://\S+) {recipe.codename} ", " ".join(recipe.archives))
+    send, unpack = trees.installation(mirrors)
+    asyncio.run(packages.fetch((send,), lambda text: progress(Event("image", text))))
+    progress(Event("image", f"installing {len(send.packages)} packages of Ceph"))
+    _unpack(root, (packages.as_file(package, send.directory) for package in send.packages), unpack)
+
+
+def _unpack(root: Path, files: Iterable[WriteFile], unpack: Run) -> None:
+    for file in files:
         path = root / file.path.removeprefix("/")
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_bytes(file.content)

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import hashlib
 import json
+import platform
 from collections.abc import Collection
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
 from fournines.cluster.topology import Cluster
-from fournines.distros import Distro, platform_of
+from fournines.distros import Distro, ceph, platform_of
 from fournines.distros.environment import split
 from fournines.lab.image.apt_sources import Archive
 from fournines.layers import swift
@@ -91,6 +92,8 @@ class Recipe:
     environment: str = ""
     """The directory of OpenStack's virtual environment, if it has one. Its name covers the lock."""
     parts: tuple[str, ...] = ()
+    ceph: str = ""
+    """The tree of Ceph's daemons, if it has one. Its name covers the lock."""
 
     @property
     def key(self) -> str:
@@ -98,7 +101,7 @@ class Recipe:
         return hashlib.sha256(self.as_json().encode()).hexdigest()[:16]
 
     def as_json(self) -> str:
-        absent = () if self.environment else ("environment", "parts")
+        absent = (*(() if self.environment else ("environment", "parts")), *(() if self.ceph else ("ceph",)))
         return json.dumps({name: value for name, value in asdict(self).items() if name not in absent},
                           indent=1, sort_keys=True) + "\n"
 
@@ -126,6 +129,7 @@ def recipe_for(distro: Distro, archives: tuple[Archive, ...], layers: Collection
     more += packages_of(distro.release, cloud=cloud, distro=distro.name)
     packages, parts = split(sorted({*distro.packages, *more, *on_demand}))
     environment = platform_of(distro.release, distro.name).release.environment if parts else None
+    has_tree = cloud and "ceph" in distro.cloud_layers and platform.machine() == ceph.MACHINE
     # Pruning counts the images of each name separately.
     name = f"{distro.name}-{distro.release}" if environment else distro.name
     return Recipe(FORMAT, name, distro.codename, tuple(map(str, archives)),
@@ -133,7 +137,8 @@ def recipe_for(distro: Distro, archives: tuple[Archive, ...], layers: Collection
                   DPKG_OPTIONS, (*HOOKS, REMOTE_HOOK) if REMOTE in packages else HOOKS,
                   tuple((FILES | CLOUD_FILES if cloud else FILES).items()), PER_NODE,
                   LEFTOVERS + CLOUD_LEFTOVERS if cloud else LEFTOVERS,
-                  environment.root if environment else "", parts)
+                  environment.root if environment else "", parts,
+                  ceph.lock().tree if has_tree else "")
 
 
 def image_path(images: Path, recipe: Recipe) -> Path:

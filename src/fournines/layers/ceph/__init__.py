@@ -28,6 +28,7 @@ from fournines.layers.ceph import (
     ports,
     procedures,
     topology,
+    trees,
     users,
 )
 from fournines.layers.ceph.spec import CephSpec
@@ -45,6 +46,7 @@ from fournines.layers.lifecycle import (
 )
 
 _LAB_DISK_MIB = 10 << 10
+_CHECK = "ceph: check for another cluster"
 
 
 def _spec(cluster: Cluster) -> CephSpec:
@@ -70,7 +72,7 @@ def secrets(cluster: Cluster, requests: Exchange) -> tuple[SecretNeed, ...]:
         clients = external.named(_spec(cluster), clients)
         external.readers(clients)
         return (users.external_config(given), *(users.external_keyring(given, each) for each in clients))
-    every = (users.MONITOR, users.ADMIN, *users.imported(topology.monitors(cluster), clients))
+    every = (users.ADMIN, *users.imported(clients))
     return (SecretNeed(topology.FSID_SECRET, SecretKind.PASSWORD), *(user.secret for user in every))
 
 
@@ -87,10 +89,9 @@ def contribute(site: Site) -> Contribution:
     device_classes.check(spec, pools)
     earlier = users.without_backup_user(clients, spec.clients)
     meanwhile = (*clients, *earlier)   # both users may write backups until cinder-backup has restarted
-    usable = Either(tuple(dict.fromkeys(_usable(site, ceph, requests)
-                                        for requests in (clients, meanwhile, earlier))))
-    keyring, has_users = _users(site, ceph, meanwhile)
-    final_keyring, has_final_users = _users(site, ceph, clients)
+    usable = Either(tuple(dict.fromkeys(_usable(site, each) for each in (clients, meanwhile, earlier))))
+    keyring, has_users = _users(site, meanwhile)
+    final_keyring, has_final_users = _users(site, clients)
     revoke = []
     if keyring != final_keyring:
         has_users = Either((has_final_users, has_users))
@@ -101,31 +102,31 @@ def contribute(site: Site) -> Contribution:
         directories={name: artifacts.directories(ceph, name) for name in names},
         files={node.name: (*artifacts.files(site, ceph, node), *dict.fromkeys(keyrings.get(node.name, ())))
                for node in nodes},
-        checks=(precondition("ceph: check for another cluster", names,
-                             existing_data.NoOtherCluster(ceph.fsid),
+        checks=(precondition(_CHECK, names, existing_data.NoOtherCluster(ceph.fsid),
                              why="its ceph.conf and keyrings would be replaced",
                              refusal="to use that cluster, write external: under ceph. Otherwise remove the "
-                                     "node from that cluster and move those paths away"),),
+                                     "node from that cluster and move those paths away"),
+                *trees.steps(ceph, site.cluster.specs.host.mirror, _CHECK)),
         services=procedures.services(ceph, (lost_osds.RECOVERED,) if joining else ()),
         steps=(*procedures.monitor_steps(site.cluster, ceph),
                *procedures.daemon_steps(ceph, keyring, has_users), *procedures.pool_steps(ceph, pools),
                *lost_osds.steps(ceph, joining), *revoke),
-        probes=(existing_data.probe(names), *health.probes(ceph), *checks.probes(ceph),
-                *lost_osds.probes(ceph, joining)),
+        probes=(existing_data.probe(names), trees.probe(ceph.servers), *health.probes(ceph),
+                *checks.probes(ceph), *lost_osds.probes(ceph, joining)),
         invariants=(*health.invariants(ceph, pools, usable), *checks.invariants(ceph),
-                    *device_classes.invariants(ceph)),
+                    *device_classes.invariants(ceph), trees.invariant(ceph)),
         members=health.members(ceph), storage=(partial(checks.report, ceph),))
 
 
-def _users(site: Site, ceph: topology.Topology, clients: Sequence[RbdClient]) -> tuple[str, Predicate]:
+def _users(site: Site, clients: Sequence[RbdClient]) -> tuple[str, Predicate]:
     """The keyring to import, and the condition that Ceph has it."""
-    imported = users.imported(ceph.monitors, clients)
+    imported = users.imported(clients)
     return ("".join(user.keyring(site.secrets, with_caps=True) for user in imported),
             health.HasUsers(tuple(user.digest(site.secrets) for user in imported)))
 
 
-def _usable(site: Site, ceph: topology.Topology, clients: Sequence[RbdClient]) -> health.HasUsers:
-    current, former = users.imported(ceph.monitors, clients), users.former(clients)
+def _usable(site: Site, clients: Sequence[RbdClient]) -> health.HasUsers:
+    current, former = users.imported(clients), users.former(clients)
     return health.HasUsers(tuple(user.digest(site.secrets) for user in current),
                            tuple(user.digest(site.secrets) for user in former))
 

@@ -11,20 +11,17 @@ from fournines.artifacts.document import Scalar, notice, text_of, writable
 from fournines.blueprint.files import NodeDirectory, NodeFile
 from fournines.cluster.timers.ceph import detection
 from fournines.cluster.topology import Cluster, Node
-from fournines.layers.ceph import users
+from fournines.layers.ceph import trees, users
 from fournines.layers.ceph.topology import MIN_SIZE, REPLICAS, Topology
 from fournines.layers.layer import Site
 from fournines.layers.shipped_library import library, script
 
 CONFIG = "/etc/ceph/ceph.conf"
 SETUP, QUERY = "/usr/lib/fournines/ceph_setup.py", "/usr/lib/fournines/ceph_query.py"
+KEYS = "/usr/lib/fournines/ceph_keys.py"
 BOOTSTRAP_KEYRING = "/etc/fournines/ceph.mon.keyring"
 OSD_FILE = "/srv/fournines/ceph/block"
-MANAGER_PATH = "/usr/lib/fournines/ceph-mgr"
-BCRYPT = f"{MANAGER_PATH}/bcrypt.py"
 RESTART_DELAY_S = 3
-_EMPTY_BCRYPT = (b"# Hides bcrypt from ceph-mgr. Every module imports it, and PyO3 refuses to load it in a\n"
-                 b"# subinterpreter. Only the dashboard would use it.\n")
 
 Options = Mapping[str, Scalar]
 
@@ -119,7 +116,7 @@ def _drop_in(daemon: str, config_text: str) -> NodeFile:
     unit = systemd.emit(systemd.document({
         "Unit": {"StartLimitIntervalSec": 0},
         "Service": {"Restart": "always", "RestartSec": RESTART_DELAY_S,
-                    **({"Environment": f"PYTHONPATH={MANAGER_PATH}"} if daemon == "mgr" else {})}}))
+                    **({"Environment": f"PYTHONPATH={trees.MANAGER_PATH}"} if daemon == "mgr" else {})}}))
     digest = hashlib.sha256(config_text.encode()).hexdigest()[:16]
     return NodeFile(drop_in_path(daemon), f"{unit}\n# Digest of {CONFIG}: {digest}\n".encode())
 
@@ -133,21 +130,19 @@ def directories(ceph: Topology, node: str) -> tuple[NodeDirectory, ...]:
 
 def files(site: Site, ceph: Topology, node: Node) -> tuple[NodeFile, ...]:
     """Everything that the layer writes on one node."""
-    def keyring(path: str, *entities: users.User, owner: str = "root", with_caps: bool = False) -> NodeFile:
+    def keyring(path: str, *entities: users.User, with_caps: bool = False) -> NodeFile:
         text = "".join(user.keyring(site.secrets, with_caps=with_caps) for user in entities)
-        return NodeFile(path, text.encode(), 0o600, owner, owner, secret=True)
+        return NodeFile(path, text.encode(), 0o600, secret=True)
 
     text = config(site.cluster, ceph, node)
     made = [NodeFile(CONFIG, text.encode())]
     if node.name in ceph.servers:
-        made += [script("ceph", SETUP), script("ceph", QUERY),
-                 *library("db_volumes", "disk_content", "osd_volumes")]
+        made += [*(script("ceph", path) for path in (SETUP, QUERY, KEYS)), *trees.files(ceph, node.name),
+                 *library("db_volumes", "disk_content", "first_monitor", "osd_volumes")]
     if node.name in ceph.monitors:
-        made += [_drop_in("mon", text), _drop_in("mgr", text), NodeFile(BCRYPT, _EMPTY_BCRYPT),
-                 keyring(BOOTSTRAP_KEYRING, users.MONITOR, users.ADMIN, with_caps=True),
-                 keyring("/etc/ceph/ceph.client.admin.keyring", users.ADMIN),
-                 keyring(f"/var/lib/ceph/mgr/ceph-{node.name}/keyring", users.manager(node.name),
-                         owner="ceph")]
+        made += [_drop_in("mon", text), _drop_in("mgr", text),
+                 keyring(BOOTSTRAP_KEYRING, users.ADMIN, with_caps=True),
+                 keyring("/etc/ceph/ceph.client.admin.keyring", users.ADMIN)]
     if node.name in ceph.osds:
         made += [_drop_in("osd", text), keyring("/etc/ceph/ceph.client.fournines.keyring", users.READER),
                  keyring("/var/lib/ceph/bootstrap-osd/ceph.keyring", users.BOOTSTRAP_OSD)]

@@ -34,8 +34,7 @@ def datasets(cluster: Cluster, requests: Exchange) -> tuple[Dataset, ...]:
     if (cluster.spec(CephSpec) or CephSpec()).external:
         return ()
     monitors = topology.monitors(cluster)
-    ours = frozenset(user.entity for user in (users.MONITOR, users.ADMIN,
-                                              *users.imported(monitors, requests.rbd_clients)))
+    ours = frozenset(user.entity for user in (users.ADMIN, *users.imported(requests.rbd_clients)))
     return (Dataset(
         "ceph-users.keyring", "Ceph's users", monitors,
         ready=("ceph", "--connect-timeout=20", "fsid"), dump=("ceph", "auth", "export"),

@@ -17,8 +17,10 @@ CHECKS = "ceph.checks"
 _NO_SPACE = ("OSD_NEARFULL", "OSD_BACKFILLFULL", "OSD_FULL", "POOL_NEARFULL", "POOL_BACKFILLFULL",
              "POOL_FULL", "POOL_NEAR_FULL", "PG_BACKFILL_FULL", "PG_RECOVERY_FULL")
 # Where we differ from Ceph. No I/O depends on a manager module, but it hangs on an unfound object.
+# The daemons' keys and tickets have the old type until an upgrade ends, and a node may need repair first.
 _SEVERITY = {**dict.fromkeys((*_NO_SPACE, "OBJECT_UNFOUND"), Severity.ERROR),
-             "MGR_MODULE_ERROR": Severity.WARNING}
+             **dict.fromkeys(("MGR_MODULE_ERROR", "AUTH_INSECURE_SERVICE_KEY_TYPE",
+                              "AUTH_INSECURE_SERVICE_TICKETS"), Severity.WARNING)}
 
 
 @dataclass(frozen=True, slots=True)

@@ -13,6 +13,7 @@ from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.steps import Gate, On, Step
 from fournines.layers.ceph import departure, health, lost_osds, procedures
 from fournines.layers.ceph.artifacts import SETUP
+from fournines.layers.ceph.existing_data import HAS_STORE
 from fournines.layers.ceph.topology import Topology
 from fournines.layers.shipped_library import library, run_once, script
 
@@ -54,7 +55,7 @@ def wipe(ceph: Topology, node: str, device: str, disk: UsedDisk) -> Work:
                 destroys=(f"everything on {device} of {node}: {disk.content}",))
     if ceph.fsid not in disk.clusters:
         return work
-    spare = Either((lost_osds.all_active(ceph.monitors), OnEvery(ceph.monitors, Not(procedures.HAS_STORE))))
+    spare = Either((lost_osds.all_active(ceph.monitors), OnEvery(ceph.monitors, Not(HAS_STORE))))
     return work + Work(probes=(lost_osds.inactive_probe(ceph.monitors),),
                        requires=(_others_have_the_data(spare),))
 

@@ -5,12 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-from fournines.blueprint.predicate import Evaluation
+from fournines.blueprint.predicate import Evaluation, Fact
 from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
 
 DATA = "ceph.data"
 CONFIG, MONITOR, OSD, CEPHADM = "configuration", "monitor", "OSD", "cephadm"
+HAS_STORE = Fact(DATA, "has_monitor_store")
 
 # Prints KIND PATH [FSID] for each find. A shell script, because the layer's own are not installed yet.
 # $1 is the root directory.
@@ -39,6 +40,10 @@ class CephData:
     @property
     def has_monitor_store(self) -> bool:
         return any(kind == MONITOR for kind, _, _ in self.found)
+
+    @property
+    def has_daemon(self) -> bool:
+        return any(kind in (MONITOR, OSD) for kind, _, _ in self.found)
 
 
 def parse_data(reply: JsonValue) -> CephData:

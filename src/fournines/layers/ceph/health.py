@@ -59,6 +59,8 @@ class LocalOsds:
     """Whether only OSDs with a failed disk are missing."""
     failed: tuple[str, ...] = ()
     """Their numbers."""
+    working: tuple[str, ...] = ()
+    """The numbers of the others, whether or not they run."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -112,6 +114,24 @@ class ClusterState:
     """False if the manager's modules have never run, and would start to move existing data."""
     classes: Mapping[str, list[str]] = field(default_factory=dict)
     """The hosts with OSDs of each device class."""
+    has_manager_key: bool = False
+    """The monitors know the key of this node's manager."""
+    has_strong_manager_key: bool = False
+    """That key does not have the type aes either."""
+    has_monitor_key: bool = False
+    """This node's monitor has the cluster's key in its keyring."""
+    weak_keys: tuple[str, ...] = ()
+    """The daemons whose key has the type aes."""
+    service_cipher: str = ""
+    """That of the service tickets. Empty in a release that has only one."""
+    muted: tuple[str, ...] = ()
+    """The codes of the muted health checks."""
+    flags: tuple[str, ...] = ()
+    """Those of the OSD map, such as noout."""
+    osd_release: str = ""
+    """The oldest release whose OSDs may join."""
+    versions: tuple[str, ...] = ()
+    """Those of the running daemons."""
 
 
 @dataclass(frozen=True, slots=True)

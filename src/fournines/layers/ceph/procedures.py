@@ -24,9 +24,9 @@ from fournines.blueprint.predicate import (
 from fournines.blueprint.requests import NODE_PYTHON, Request, Run, RunInUnit, Unit
 from fournines.blueprint.steps import Gate, On, Service, Step, restart_of, start_of
 from fournines.cluster.topology import Cluster
-from fournines.layers.ceph import artifacts, device_classes, health
+from fournines.layers.ceph import artifacts, device_classes, health, keys
 from fournines.layers.ceph.device_classes import MANAGER_POOL as MANAGER_POOL
-from fournines.layers.ceph.existing_data import DATA
+from fournines.layers.ceph.existing_data import HAS_STORE
 from fournines.layers.ceph.topology import MIN_SIZE, REPLICAS, Topology
 
 MONITORS, MANAGERS, OSDS = "ceph-mon.target", "ceph-mgr.target", "ceph-osd.target"
@@ -35,12 +35,12 @@ BOOTSTRAP, RESUME, JOIN = ("ceph: create the first monitor", "ceph: start the ex
 USERS, ENABLE_MANAGERS = "ceph: create the users", "ceph: enable the managers"
 CREATE_OSDS, RULE = "ceph: create OSDs", "ceph: create the CRUSH rule"
 HOLD = "ceph: turn off the balancer and the autoscaler"
+MANAGER_KEYS = "ceph: create the managers' keys"
 CREATE_UNIT = "fournines-ceph-osds.service"
 DEFAULT_RULE = "replicated_rule"
 START_S, COMMAND_S, FORMAT_S = 300.0, 120.0, 900.0
 RECOVERY_S = 900.0   # also the time that restarted OSDs get to catch up before the next node's turn
-
-HAS_STORE = Fact(DATA, "has_monitor_store")
+_NO_QUORUM = "bring back a majority of the monitors, then run the command again"
 
 
 def _ceph(*words: str, stdin: str = "") -> Run:
@@ -64,7 +64,7 @@ def services(ceph: Topology, before_osds: tuple[str, ...] = ()) -> tuple[Service
                 others_ok=health.MAY_STOP_OSDS, refusal="`ceph status` shows the recovery",
                 needs=(CREATE_OSDS,),
                 before_change=(restart_of("ceph", MONITORS), start_of("ceph", MANAGERS), *before_osds)),
-        Service(MANAGERS, ceph.monitors, (artifacts.drop_in_path("mgr"), artifacts.BCRYPT),
+        Service(MANAGERS, ceph.monitors, (artifacts.drop_in_path("mgr"),),
                 Gate(All((Answers(health.MANAGER), health.MANAGER_ACTIVE)), START_S),
                 needs=(ENABLE_MANAGERS,), before_change=(restart_of("ceph", OSDS),)),
     )
@@ -103,16 +103,22 @@ def daemon_steps(ceph: Topology, keyring: str, has_users: Predicate) -> tuple[St
     """Users, managers and OSDs. ``keyring`` has every user with its key and capabilities."""
     prepared = Fact(health.DISKS, "prepared")
     return (
-        _on_a_monitor(ceph, USERS, "daemons and clients authenticate with cephx", has_users,
-                      (_ceph("auth", "import", "-i", "-", stdin=keyring),), start_of("ceph", MONITORS)),
-        _on_a_monitor(ceph, HOLD, "the manager's modules are about to run for the first time, and would move "
-                      "data. Turn them on with ceph balancer on and ceph osd pool unset noautoscale",
-                      Fact(health.CLUSTER, "modules_may_start"),
-                      # Without --force, the monitors refuse the option of a module that has never loaded.
-                      (_ceph("config", "set", "mgr", "mgr/balancer/active", "false", "--force"),
-                       _ceph("osd", "set", "noautoscale")), USERS),
+        on_a_monitor(ceph, USERS, "daemons and clients authenticate with cephx", has_users,
+                     (_ceph("auth", "import", "-i", "-", stdin=keyring),), start_of("ceph", MONITORS)),
+        on_a_monitor(ceph, HOLD, "the manager's modules are about to run for the first time, and would move "
+                     "data. Turn them on with ceph balancer on and ceph osd pool unset noautoscale",
+                     Fact(health.CLUSTER, "modules_may_start"),
+                     # Without --force, the monitors refuse the option of a module that has never loaded.
+                     (_ceph("config", "set", "mgr", "mgr/balancer/active", "false", "--force"),
+                      _ceph("osd", "set", "noautoscale")), USERS),
+        accept_clients(ceph, USERS),
+        Step(MANAGER_KEYS, On.EACH,
+             {node: (Run(keys.renewal("mgr", node), timeout_s=START_S),) for node in ceph.monitors},
+             "the monitors must know each manager", unless=keys.MANAGER_HAS_KEY,
+             only_if=Answers(health.CLUSTER), refusal=_NO_QUORUM,
+             until=Gate(keys.MANAGER_HAS_KEY, COMMAND_S), needs=(HOLD, restart_of("ceph", MONITORS))),
         Step(ENABLE_MANAGERS, On.EACH, {node: _start("mgr", node) for node in ceph.monitors},
-             "one is active and the others stand by", unless=Answers(health.MANAGER), needs=(HOLD,)),
+             "one is active and the others stand by", unless=Answers(health.MANAGER), needs=(MANAGER_KEYS,)),
         Step(CREATE_OSDS, On.EACH,
              {node: (RunInUnit(CREATE_UNIT,
                                (*NODE_PYTHON, artifacts.SETUP, "create-osds",
@@ -125,22 +131,30 @@ def daemon_steps(ceph: Topology, keyring: str, has_users: Predicate) -> tuple[St
     )
 
 
+def accept_clients(ceph: Topology, *needs: str) -> Step:
+    """Ceph's documentation advises this while clients cannot be updated."""
+    return on_a_monitor(ceph, "ceph: mute the health checks of the clients' key type",
+                        "Debian's client libraries know only keys of the type aes", keys.CLIENTS_ACCEPTED,
+                        tuple(_ceph("health", "mute", code, "--sticky") for code in keys.CLIENT_CHECKS),
+                        *needs)
+
+
 def revoke_step(ceph: Topology, keyring: str, has_users: Predicate) -> Step:
     """It waits for the restart, because a running cinder-backup may still be the user cinder."""
-    step = _on_a_monitor(ceph, "ceph: revoke the user cinder's access to backups", "computes have its key",
-                         has_users, (_ceph("auth", "import", "-i", "-", stdin=keyring),),
-                         USERS, restart_of("api", "cinder-backup.service"))
+    step = on_a_monitor(ceph, "ceph: revoke the user cinder's access to backups", "computes have its key",
+                        has_users, (_ceph("auth", "import", "-i", "-", stdin=keyring),),
+                        USERS, restart_of("api", "cinder-backup.service"))
     return replace(step, trailing=True)
 
 
 def pool_steps(ceph: Topology, pools: tuple[str, ...]) -> tuple[Step, ...]:
     """The CRUSH rule, the racks and the pools. A pool that exists keeps its rule and size."""
     # An OSD creates its host in the right rack, but never moves a host that exists.
-    racks = [_on_a_monitor(ceph, f"ceph: move {node} to its rack", "replicas go to different racks",
-                           health.placed(ceph, node),
-                           (_ceph("osd", "crush", "move", node, *artifacts.crush_parents(ceph, node)),),
-                           start_of("ceph", OSDS)) for node in ceph.racks]
-    rule = _on_a_monitor(
+    racks = [on_a_monitor(ceph, f"ceph: move {node} to its rack", "replicas go to different racks",
+                          health.placed(ceph, node),
+                          (_ceph("osd", "crush", "move", node, *artifacts.crush_parents(ceph, node)),),
+                          start_of("ceph", OSDS)) for node in ceph.racks]
+    rule = on_a_monitor(
         ceph, RULE, f"replicas go to different {ceph.failure_domain}s",
         Fact(health.CLUSTER, "rules", Test.HAS, ceph.rule),
         (_ceph("osd", "crush", "rule", "create-replicated", ceph.rule, "default", ceph.failure_domain),),
@@ -148,25 +162,25 @@ def pool_steps(ceph: Topology, pools: tuple[str, ...]) -> tuple[Step, ...]:
     class_rules = list(_class_rules(ceph))
     settings = {"size": str(REPLICAS), "min_size": str(MIN_SIZE)}
     return (*racks, rule, *class_rules, *(
-        _on_a_monitor(ceph, _creation(pool), "a client stores its RBD images there",
-                      health.pool_exists(pool),
-                      (_ceph("osd", "pool", "create", pool, str(ceph.placement_groups(len(pools))),
-                             # Otherwise the autoscaler shrinks an empty pool, and splits it as it fills.
-                             "--autoscale-mode=off" if ceph.has_files else "--bulk"),
-                       _ceph("osd", "pool", "set", pool, "crush_rule", ceph.rule_of(pool)),
-                       *(_ceph("osd", "pool", "set", pool, *setting) for setting in settings.items()),
-                       Run(("rbd", "pool", "init", pool), timeout_s=START_S)),
-                      RULE, *(step.name for step in class_rules), start_of("ceph", MANAGERS))
+        on_a_monitor(ceph, _creation(pool), "a client stores its RBD images there",
+                     health.pool_exists(pool),
+                     (_ceph("osd", "pool", "create", pool, str(ceph.placement_groups(len(pools))),
+                            # Otherwise the autoscaler shrinks an empty pool, and splits it as it fills.
+                            "--autoscale-mode=off" if ceph.has_files else "--bulk"),
+                      _ceph("osd", "pool", "set", pool, "crush_rule", ceph.rule_of(pool)),
+                      *(_ceph("osd", "pool", "set", pool, *setting) for setting in settings.items()),
+                      Run(("rbd", "pool", "init", pool), timeout_s=START_S)),
+                     RULE, *(step.name for step in class_rules), start_of("ceph", MANAGERS))
         for pool in pools), *(
-        _on_a_monitor(ceph, f"ceph: move pool {each.pool} to its device class", "the cluster file names one",
-                      each, (_ceph("osd", "pool", "set", each.pool, "crush_rule", each.rule),),
-                      *(step.name for step in class_rules), *map(_creation, pools))
+        on_a_monitor(ceph, f"ceph: move pool {each.pool} to its device class", "the cluster file names one",
+                     each, (_ceph("osd", "pool", "set", each.pool, "crush_rule", each.rule),),
+                     *(step.name for step in class_rules), *map(_creation, pools))
         for each in device_classes.rules(ceph)))
 
 
 def _class_rules(ceph: Topology) -> Iterator[Step]:
     for name, rule in {name: ceph.rule_of(pool) for pool, name in ceph.spec.device_classes.items()}.items():
-        step = _on_a_monitor(
+        step = on_a_monitor(
             ceph, f"{RULE} for class {name}", "a pool uses only OSDs of that class",
             Fact(health.CLUSTER, "rules", Test.HAS, rule),
             (_ceph("osd", "crush", "rule", "create-replicated", rule, "default", ceph.failure_domain, name),),
@@ -179,11 +193,11 @@ def _class_rules(ceph: Topology) -> Iterator[Step]:
 def rule_steps(ceph: Topology, pools: tuple[str, ...]) -> tuple[Step, ...]:
     """After the failure domain has changed: the pools that have our former rule get the new one."""
     def change(pool: str, after: str, *former: str) -> Step:
-        return _on_a_monitor(ceph, f"ceph: change the CRUSH rule of pool {pool}",
-                             f"replicas go to different {ceph.failure_domain}s, so most data move",
-                             All(tuple(health.Replicated(pool, rule, sized=False) for rule in former)),
-                             (_ceph("osd", "pool", "set", pool, "crush_rule", ceph.rule_of(pool)),), RULE,
-                             *(step.name for step in _class_rules(ceph)), after)
+        return on_a_monitor(ceph, f"ceph: change the CRUSH rule of pool {pool}",
+                            f"replicas go to different {ceph.failure_domain}s, so most data move",
+                            All(tuple(health.Replicated(pool, rule, sized=False) for rule in former)),
+                            (_ceph("osd", "pool", "set", pool, "crush_rule", ceph.rule_of(pool)),), RULE,
+                            *(step.name for step in _class_rules(ceph)), after)
 
     # The manager creates its pool with the default rule, which has the first failure domain.
     return (*(change(pool, _creation(pool), ceph.other_rule) for pool in pools),
@@ -194,8 +208,9 @@ def _creation(pool: str) -> str:
     return f"ceph: create pool {pool}"
 
 
-def _on_a_monitor(ceph: Topology, name: str, why: str, done: Predicate, requests: tuple[Request, ...],
-                  *needs: str) -> Step:
+def on_a_monitor(ceph: Topology, name: str, why: str, done: Predicate, requests: tuple[Request, ...],
+                 *needs: str) -> Step:
+    """A step for any one monitor in the quorum."""
     return Step(name, On.FIRST, dict.fromkeys(ceph.monitors, requests), why, unless=done,
-                only_if=health.IN_QUORUM, refusal="bring back a majority of the monitors, then apply again",
+                only_if=health.IN_QUORUM, refusal=_NO_QUORUM,
                 until=Gate(done, COMMAND_S), needs=needs)

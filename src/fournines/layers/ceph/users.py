@@ -25,7 +25,7 @@ class User:
     @property
     def secret(self) -> SecretNeed:
         """Its key in the secret store."""
-        return SecretNeed(f"ceph.{self.entity.rstrip('.')}", SecretKind.CEPH_KEY)
+        return SecretNeed(f"ceph.{self.entity}", SecretKind.CEPH_KEY)
 
     def keyring(self, secrets: Mapping[str, str], *, with_caps: bool = False) -> str:
         """Its section of a keyring file."""
@@ -38,7 +38,6 @@ class User:
         return f"{self.entity} {hashlib.sha256(known.encode()).hexdigest()[:8]}"
 
 
-MONITOR = User("mon.", {"mon": "allow *"})
 ADMIN = User("client.admin", dict.fromkeys(("mds", "mgr", "mon", "osd"), "allow *"))
 BOOTSTRAP_OSD = User("client.bootstrap-osd", {"mon": "allow profile bootstrap-osd"})
 READER = User("client.fournines", {"mgr": "allow r", "mon": "allow r"})
@@ -46,11 +45,6 @@ READER = User("client.fournines", {"mgr": "allow r", "mon": "allow r"})
 # Monitors infer this from a user's OSD capabilities, but not for a request that was forwarded again after an
 # election. Without it, an image upload or a snapshot then fails with "permission error".
 _SNAPSHOTS = "allow command 'osd pool op unmanaged-snap'"
-
-
-def manager(node: str) -> User:
-    """The user of a node's manager."""
-    return User(f"mgr.{node}", {"mds": "allow *", "mon": "allow profile mgr", "osd": "allow *"})
 
 
 def rbd_users(clients: Iterable[RbdClient]) -> dict[str, User]:
@@ -86,9 +80,9 @@ def without_backup_user(clients: Iterable[RbdClient],
                  else client for client in clients)
 
 
-def imported(monitors: Iterable[str], clients: Iterable[RbdClient]) -> tuple[User, ...]:
+def imported(clients: Iterable[RbdClient]) -> tuple[User, ...]:
     """The users that are added once the monitors have a quorum."""
-    return (BOOTSTRAP_OSD, READER, *map(manager, monitors), *rbd_users(clients).values())
+    return (BOOTSTRAP_OSD, READER, *rbd_users(clients).values())
 
 
 def pools(clients: Iterable[RbdClient]) -> tuple[str, ...]:

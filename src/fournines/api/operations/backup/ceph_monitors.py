@@ -16,8 +16,9 @@ from fournines.api.connection import Via
 from fournines.api.operations.backup.streams import streams
 from fournines.api.operations.operation import Context, Local, Stage, Steps
 from fournines.blueprint.node_names import name_list
+from fournines.distros import ceph as release
 from fournines.errors import Refused
-from fournines.layers.ceph import backup
+from fournines.layers.ceph import backup, existing_data, trees
 from fournines.layers.node.data_command import CHUNK_BYTES
 
 
@@ -28,7 +29,8 @@ async def stages(context: Context, empty_ceph: bool, via: Via, ssh_config: Path 
         if empty_ceph:
             raise Refused("--empty-ceph has no effect: the cluster has no built-in Ceph", hint="leave it out")
         return []
-    snapshot = await context.observe([backup.osd_probe(ceph)])
+    snapshot = await context.observe([backup.osd_probe(ceph), trees.probe(ceph.servers),
+                                      existing_data.probe(ceph.servers)])
     found = {node: snapshot.value(node, backup.HAS_OSDS) for node in ceph.storage}
     for node, value in found.items():
         if not isinstance(value, bool):
@@ -44,6 +46,9 @@ async def stages(context: Context, empty_ceph: bool, via: Via, ssh_config: Path 
                            "servers are then listed, but have no data")
     if not holders:
         return []
+    if any(trees.GetsLinks(ceph).evaluate(snapshot, node).truth for node in ceph.servers):
+        context.notice(f"the reinstalled nodes get Ceph {release.lock().version}. If the OSDs had an earlier "
+                       "release, they cannot return to it; run fournines upgrade after the restore")
     if "compute" in context.opened.cluster.layers:
         context.notice("running instances lose their Ceph sessions, so the restore ends with a hard reboot "
                        "of each that has a disk in Ceph")

@@ -11,9 +11,11 @@ Installed as /usr/lib/fournines/ceph_query.py.
 
 from __future__ import annotations
 
+import base64
 import hashlib
 import importlib
 import json
+import re
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
@@ -21,11 +23,12 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
-OSDS = Path("/var/lib/ceph/osd")
+DATA, CONFIG = Path("/var/lib/ceph"), Path("/etc/ceph/ceph.conf")
 TIMEOUT_S = 5
 STATISTICS_AGE_S = 10   # OSDs report their placement groups to the manager every 5 s
 ABSENT_OBJECT = "fournines-access-check"
-Command = Callable[[str], Any]
+AES = 1   # the first byte of a key
+Command = Callable[..., Any]
 
 
 @contextmanager
@@ -33,7 +36,7 @@ def connected(user: str) -> Iterator[Any]:
     """A librados connection on which every operation times out."""
     limits = ("client_mount_timeout", "rados_mon_op_timeout", "rados_osd_op_timeout")
     cluster = importlib.import_module("rados").Rados(
-        conffile="/etc/ceph/ceph.conf", name=f"client.{user}", conf=dict.fromkeys(limits, str(TIMEOUT_S)))
+        conffile=str(CONFIG), name=f"client.{user}", conf=dict.fromkeys(limits, str(TIMEOUT_S)))
     try:
         cluster.connect()
         yield cluster
@@ -43,8 +46,9 @@ def connected(user: str) -> Iterator[Any]:
 
 def commands_of(cluster: Any) -> Command:
     """A function that runs a monitor command and returns its parsed output."""
-    def run(prefix: str) -> Any:
-        code, output, message = cluster.mon_command(json.dumps({"prefix": prefix, "format": "json"}), b"")
+    def run(prefix: str, **arguments: str) -> Any:
+        command = json.dumps({"prefix": prefix, "format": "json", **arguments})
+        code, output, message = cluster.mon_command(command, b"")
         if code:
             raise OSError(-code, f"ceph {prefix}: {message}")
         return json.loads(output)
@@ -81,12 +85,38 @@ def cluster_state(run: Command) -> dict[str, object]:
         "rules": sorted(rules.values()),
         "parents": {hosts[item["id"]]: bucket["name"] for bucket in crush["buckets"]
                     for item in bucket["items"] if item["id"] in hosts},
-        "users": [_digest(user) for user in run("auth ls")["auth_dump"]
-                  if not user["entity"].startswith("osd.")],
+        **key_state(run),
         "not_serving": [str(osd["osd"]) for osd in dump["osds"] if not (osd["up"] and osd["in"])],
         # The modules create the manager's pool within seconds of their first start.
         "modules_may_start": not applications or "mgr" in applications or "noautoscale" in dump["flags"],
+        "muted": [each["code"] for each in status["health"]["mutes"]],
+        "flags": dump["flags"].split(","),
+        "osd_release": dump["require_osd_release"],
+        # A rebuilt monitor says "unknown" of an OSD.
+        "versions": sorted({text.removeprefix("ceph version ").partition(" ")[0]
+                            for text in run("versions")["overall"]}),
     }
+
+
+def key_state(run: Command) -> dict[str, object]:
+    """Those fields that concern cephx."""
+    users = run("auth ls")["auth_dump"]
+    keys = {user["entity"]: user["key"] for user in (*users, *run("auth get", entity="mon."))}
+
+    def known(kind: str) -> list[str]:
+        text = "".join(path.read_text() for path in DATA.glob(f"{kind}/ceph-*/keyring"))
+        return [key for entity, key in keys.items() if f"[{entity}]" in text and key in text]
+
+    return {"users": [_digest(user) for user in users if user["entity"].startswith("client.")],
+            "has_manager_key": bool(known("mgr")), "has_monitor_key": bool(known("mon")),
+            "has_strong_manager_key": any(_type_of(key) != AES for key in known("mgr")),
+            "weak_keys": [entity for entity, key in keys.items()
+                          if not entity.startswith("client.") and _type_of(key) == AES],
+            "service_cipher": run("mon dump").get("auth_service_cipher", {}).get("name", "")}
+
+
+def _type_of(key: str) -> int:
+    return base64.b64decode(key)[0]
 
 
 def _is_clean(states: set[str]) -> bool:
@@ -106,7 +136,7 @@ def why_not_stop(cluster: Any) -> str:
     with suppress(ValueError):   # "0.000000" until an OSD has started
         if abs(datetime.now(UTC) - datetime.fromisoformat(changed)).total_seconds() < STATISTICS_AGE_S:
             return "an OSD has just started or stopped, so the manager's statistics may be out of date"
-    ids = [path.read_text().strip() for path in OSDS.glob("ceph-*/whoami")]
+    ids = [path.read_text().strip() for path in DATA.glob("osd/ceph-*/whoami")]
     if not ids:
         return ""
     code, _, message = cluster.mgr_command(json.dumps({"prefix": "osd ok-to-stop", "ids": ids}), b"")
@@ -128,9 +158,19 @@ def access_problems(grants: list[str]) -> Iterator[str]:
                     with cluster.open_ioctx(pool) as objects, suppress(rados.ObjectNotFound):
                         (objects.remove_object if mode == "write" else objects.stat)(ABSENT_OBJECT)
         except rados.Error as problem:
-            yield f"client.{user} cannot {action}: {problem}"
+            yield f"client.{user} cannot {action}: {problem}{_cause(user) if action == 'connect' else ''}"
             if isinstance(problem, rados.TimedOut):   # the other users would each wait as long
                 return
+
+
+def _cause(user: str) -> str:
+    """Debian's library reports a key that it cannot read as an I/O error."""
+    with suppress(OSError, ValueError, IndexError):
+        found = re.findall(r"key\s*=\s*(\S+)", (CONFIG.parent / f"ceph.client.{user}.keyring").read_text())
+        if found and all(_type_of(key) != AES for key in found):
+            return (". Its key does not have the type aes, the only one that Debian's client libraries know: "
+                    f"replace it with `ceph auth rotate client.{user} --key-type=aes`")
+    return ""
 
 
 def main(argv: list[str]) -> int:

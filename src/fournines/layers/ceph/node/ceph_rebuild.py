@@ -17,6 +17,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 sys.path.append("/usr/lib/fournines/python")   # see shipped_library.py
+from fournines.layers.node import first_monitor
 from fournines.layers.node.disk_content import Refused, tool
 from fournines.layers.node.osd_volumes import has_lost_db, volumes
 
@@ -99,14 +100,14 @@ def monitor(fsid: str, name: str, addresses: str, bootstrap_keyring: str) -> Non
     if not (STORE / "store.db").exists():
         raise Refused("no device holds an OSD")
     keyring, monmap = WORK / "keyring", str(WORK / "monmap")
-    keyring.write_text(Path(bootstrap_keyring).read_text() + OSD_KEYS.read_text())
-    tool("monmaptool", "--create", "--fsid", fsid, "--addv", name, addresses, monmap)
+    keyring.write_text(Path(bootstrap_keyring).read_text() + first_monitor.new_key() + OSD_KEYS.read_text())
+    first_monitor.create_map(monmap, fsid, name, addresses)
     tool("ceph-monstore-tool", str(STORE), "rebuild", "--", "--keyring", str(keyring), "--monmap", monmap,
          timeout_s=TIMEOUT_S)
     # The other files of a monitor's directory come from a new one, whose empty store is replaced.
     made = WORK / "monitor"
     tool("ceph-mon", "--mkfs", "--id", name, "--mon-data", str(made), "--monmap", monmap,
-         "--keyring", bootstrap_keyring, "--log-file", "")
+         "--keyring", str(keyring), "--log-file", "")
     shutil.rmtree(made / "store.db")
     (STORE / "store.db").rename(made / "store.db")
     (made / "ceph_fsid").write_text(f"{fsid}\n")

@@ -9,19 +9,20 @@ from __future__ import annotations
 import argparse
 import json
 import os
+import re
 import socket
 import sys
 from pathlib import Path
 
 sys.path.append("/usr/lib/fournines/python")   # see shipped_library.py
-from fournines.layers.node import db_volumes
+from fournines.layers.node import db_volumes, first_monitor
 from fournines.layers.node.disk_content import Refused, holds, in_use, tool
 from fournines.layers.node.osd_volumes import Osd, Volume, enabled, has_lost_db, volumes
 
 DATA = Path("/var/lib/ceph")
 SOCKETS = Path("/run/ceph")
 ENABLED = Path("/etc/systemd/system/ceph-osd.target.wants")
-MONITOR_KEYRING = Path("/etc/fournines/ceph.mon.keyring")
+ADMIN_KEYRING = Path("/etc/fournines/ceph.mon.keyring")
 FORMAT_TIMEOUT_S = 900.0
 CRASHES = 5   # restarts in a row after which an OSD counts as failed
 LIST_OSDS = ("ceph", "--name=client.fournines", "--connect-timeout=20", "osd", "info", "--format=json")
@@ -41,13 +42,15 @@ def create_monitor(fsid: str, name: str, addresses: str) -> None:
         raise Refused(f"{final} is not empty: no monitor was created")
     tool("rm", "-rf", str(work))
     work.mkdir(0o700, parents=True)
-    monmap, store = str(work / "monmap"), work / "store"
+    monmap, keyring, store = str(work / "monmap"), work / "keyring", work / "store"
     if addresses:
-        tool("monmaptool", "--create", "--fsid", fsid, "--addv", name, addresses, monmap)
+        first_monitor.create_map(monmap, fsid, name, addresses)
     else:
         tool("ceph", "mon", "getmap", "-o", monmap)
+    own_key = first_monitor.new_key() if addresses else tool("ceph", "auth", "get", "mon.")
+    keyring.write_text(ADMIN_KEYRING.read_text() + own_key)
     tool("ceph-mon", "--mkfs", "--id", name, "--mon-data", str(store), "--monmap", monmap,
-         "--keyring", str(MONITOR_KEYRING), "--log-file", "")
+         "--keyring", str(keyring), "--log-file", "")
     (store / "ceph_fsid").write_text(f"{fsid}\n")
     tool("chown", "-R", "ceph:ceph", str(store))
     tool("sync", "--file-system", str(store))
@@ -87,8 +90,10 @@ def local_osds(expected: int) -> dict[str, object]:
     """The fields of ``health.LocalOsds``. LVM is queried only if an OSD is missing."""
     active = _active()
     failed = {osd.number for osd in failed_osds(expected, active)} if len(active) < expected else set()
+    here = {path.parent.name.removeprefix("ceph-") for path in DATA.glob("osd/ceph-*/ready")}
     return {"active": len(active), "all_active": len(active) >= expected,
-            "rest_active": len(active | failed) >= expected, "failed": sorted(failed)}
+            "rest_active": len(active | failed) >= expected, "failed": sorted(failed),
+            "working": sorted(here - failed)}
 
 
 def _text(path: Path) -> str:
@@ -299,6 +304,14 @@ def _known_uuids() -> set[str]:
     return {osd["uuid"] for osd in json.loads(tool(*LIST_OSDS))}
 
 
+def shares_nvme_drive(device: str) -> bool:
+    """ceph-volume runs ``nvme format`` on a namespace that has no volume group named ceph-*. On some drives
+    that erases every namespace."""
+    path = Path(device).resolve()
+    drive = re.fullmatch(r"(nvme\d+n)\d+", path.name)
+    return drive is not None and any(each != path for each in path.parent.glob(f"{drive[1]}*"))
+
+
 def _format(device: str, fsid: str, db: db_volumes.Layout) -> None:
     arguments = ["--data", device]
     if db.devices:
@@ -306,6 +319,8 @@ def _format(device: str, fsid: str, db: db_volumes.Layout) -> None:
             db_volumes.add_device(fsid, path)
         db_volumes.reclaim(fsid, _known_uuids())
         arguments += ["--block.db", db_volumes.allocate(fsid, db)]
+    if shares_nvme_drive(device):
+        tool("vgcreate", "--yes", f"ceph-{os.urandom(16).hex()}", device)
     tool("ceph-volume", "lvm", "create", "--bluestore", *arguments, timeout_s=FORMAT_TIMEOUT_S)
 
 

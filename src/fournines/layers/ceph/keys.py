@@ -1,0 +1,60 @@
+"""The keys of the daemons, and the ciphers of cephx.
+
+A daemon's key is made on its node and is in no secret store, because its type depends on the release that the
+node runs. Clients keep keys of the type aes: Debian's libraries know no other.
+"""
+
+from __future__ import annotations
+
+import base64
+import json
+import secrets
+import struct
+import time
+from collections.abc import Iterable
+
+from fournines.blueprint.predicate import All, Either, Fact, Not, Predicate, Test
+from fournines.blueprint.requests import NODE_PYTHON, Run
+from fournines.layers.ceph.artifacts import KEYS
+from fournines.layers.ceph.health import CLUSTER
+from fournines.layers.ceph.users import User
+
+STRONG = "aes256k"
+CLIENT_CHECKS = ("AUTH_INSECURE_CLIENT_KEY_TYPE", "AUTH_INSECURE_KEYS_ALLOWED",
+                 "AUTH_INSECURE_KEYS_CREATABLE")
+"""The health checks that the clients' keys raise."""
+_OSD_CAPS = {"mgr": "allow profile osd", "mon": "allow profile osd", "osd": "allow *"}
+_TIMEOUT_S = 300.0
+
+MANAGER_HAS_KEY = Fact(CLUSTER, "has_manager_key")
+MANAGER_HAS_STRONG_KEY = Fact(CLUSTER, "has_strong_manager_key")
+MONITOR_HAS_KEY = Fact(CLUSTER, "has_monitor_key")
+STRONG_TICKETS = Fact(CLUSTER, "service_cipher", desired=STRONG)
+CLIENTS_ACCEPTED = Either((All(tuple(Fact(CLUSTER, "muted", Test.HAS, code) for code in CLIENT_CHECKS)),
+                           Fact(CLUSTER, "service_cipher", desired="")))
+
+
+def are_strong(*entities: str) -> Predicate:
+    """The monitors know none of these daemons by a key of the type aes."""
+    return All(tuple(Not(Fact(CLUSTER, "weak_keys", Test.HAS, entity)) for entity in entities))
+
+
+def renewal(kind: str, node: str) -> tuple[str, ...]:
+    """The command that gives a node's manager a new key, or its monitor the cluster's."""
+    return (*NODE_PYTHON, KEYS, kind, node)
+
+
+def for_osds(numbers: Iterable[str]) -> tuple[Run, Run]:
+    """New keys: the request for the OSDs' node, and the one for a monitor. Only that has the admin key."""
+    keys = {number: _new_key() for number in numbers}
+    users = [(User(f"osd.{number}", _OSD_CAPS), key) for number, key in keys.items()]
+    return (Run((*NODE_PYTHON, KEYS, "osds"), stdin=json.dumps(keys), timeout_s=_TIMEOUT_S * len(keys)),
+            Run(("ceph", "auth", "import", "-i", "-"), timeout_s=_TIMEOUT_S,
+                stdin="".join(user.keyring({user.secret.name: key}, with_caps=True)
+                              for user, key in users)))
+
+
+def _new_key() -> str:
+    """The type aes256k, creation time and length, then 32 random bytes."""
+    header = struct.pack("<HIIH", 2, int(time.time()), 0, 32)
+    return base64.b64encode(header + secrets.token_bytes(32)).decode()
