@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import shlex
+import subprocess
 from pathlib import Path
 
 import pytest
@@ -49,11 +50,25 @@ def test_the_setup_is_printed_before_any_keyring_exists(tmp_path, capsys):
     assert cli.run(["ceph", "external-setup", str(write(tmp_path, NAMES))]) == 0
     commands = list(map(shlex.split, capsys.readouterr().out.splitlines()))
     assert [each[-1] for each in commands if each[0] == "rbd"] == ["backups", "d", "i", "v"]
-    assert {each[-1]: each[each.index("osd") + 1] for each in commands if "auth" in each} == {
+    assert {each[-2]: each[each.index("osd") + 1] for each in commands if "auth" in each} == {
         "ceph.client.img.keyring":
             "profile rbd-read-only pool=d, profile rbd pool=i, profile rbd-read-only pool=v",
         "ceph.client.block.keyring":
             "profile rbd pool=backups, profile rbd pool=d, profile rbd pool=i, profile rbd pool=v"}
+
+
+@pytest.mark.parametrize(("dump", "code", "option"), [
+    ("epoch 3", 0, "keyring"), ("auth_allowed_ciphers aes, aes256k", 0, "--key-type=aes"),
+    ("auth_allowed_ciphers aes256k", 1, None)])
+def test_the_setup_asks_a_patched_cluster_for_keys_that_the_clients_can_read(tmp_path, capsys, dump, code,
+                                                                             option):
+    assert cli.run(["ceph", "external-setup", str(write(tmp_path, NAMES))]) == 0
+    tools = f'ceph() {{ [ "$1" = mon ] && echo "{dump}" || echo "$*"; }}; rbd() {{ :; }}\n'
+    done = subprocess.run(["sh", "-c", tools + capsys.readouterr().out], capture_output=True, text=True,
+                          check=False)
+    created = [line for line in done.stdout.splitlines() if "get-or-create" in line]
+    assert (done.returncode, "auth_allowed_ciphers aes,aes256k" in done.stderr) == (code, bool(code))
+    assert [line.endswith(option) for line in created] == ([True, True] if option else [])
 
 
 @pytest.mark.parametrize(("names", "message"), [

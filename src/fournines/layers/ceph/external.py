@@ -5,6 +5,7 @@ from __future__ import annotations
 import shlex
 from collections.abc import Iterable
 from dataclasses import replace
+from itertools import chain
 from pathlib import PurePosixPath
 
 from fournines.blueprint.contribution import Contribution, Invariant, RbdClient
@@ -22,6 +23,12 @@ from fournines.layers.layer import Site
 from fournines.layers.shipped_library import script
 
 ACCESS, FULL_ACCESS = "ceph.access", "ceph.full access"
+# Since 19.2.6 and 20.2.4 Ceph has two types of keys, and a new cluster allows only aes256k.
+_NEEDS_AES = ("the client libraries of Debian 13 know only keys of the type aes. To allow them: "
+              "ceph mon set auth_allowed_ciphers aes,aes256k")
+_KEY_TYPE = ("monitors=$(ceph mon dump)",
+             "ciphers=$(echo \"$monitors\" | sed -n 's/^auth_allowed_ciphers//p' | tr , ' ')",
+             f'case "$ciphers " in " " | *" aes "*) ;; *) echo "{_NEEDS_AES}" >&2; exit 1 ;; esac')
 
 
 def named(spec: CephSpec, clients: Iterable[RbdClient]) -> tuple[RbdClient, ...]:
@@ -90,7 +97,7 @@ def contribute(site: Site, external: ExternalCeph) -> Contribution:
     has_access = Fact(ACCESS, "ok", reason="reason")
     remedy = (f"check that the monitors in {external.config} are reachable, and that the keyrings in "
               f"{external.keyrings} match `ceph auth get client.USER`. fournines ceph external-setup prints "
-              "the pools and capabilities")
+              f"the pools and capabilities. If the monitors deny a correct key: {_NEEDS_AES}")
     optional = Invariant("Glance sees the clones of its images, and Nova can snapshot inside Ceph",
                          OnEvery(tuple(further), Fact(FULL_ACCESS, "ok", reason="reason")),
                          "give the users the capabilities that fournines ceph external-setup prints, with "
@@ -115,9 +122,10 @@ def setup_commands(spec: CephSpec, requests: Iterable[RbdClient]) -> tuple[str, 
     """A shell script that is safe to repeat. ``get-or-create`` fails for a user with other capabilities."""
     clients = named(spec, requests)
     config = PurePosixPath(spec.external.config if spec.external else CONFIG).name
-    return ("set -e", "umask 077", *map(shlex.join, (
-        *(command for pool in users.pools(clients)
-          for command in (("ceph", "osd", "pool", "create", pool), ("rbd", "pool", "init", pool))),
-        *(("ceph", "auth", "get-or-create", user.entity, *(word for cap in user.caps.items() for word in cap),
-           "-o", f"ceph.{user.entity}.keyring") for user in users.rbd_users(clients).values()),
-        ("ceph", "config", "generate-minimal-conf", "-o", f"./{config}"))))
+    pools = (command for pool in users.pools(clients)
+             for command in (("ceph", "osd", "pool", "create", pool), ("rbd", "pool", "init", pool)))
+    keys = (("ceph", "auth", "get-or-create", user.entity, *chain(*user.caps.items()),
+             "-o", f"ceph.{user.entity}.keyring") for user in users.rbd_users(clients).values())
+    return ("set -e", "umask 077", *_KEY_TYPE, *map(shlex.join, pools),
+            *(f"{shlex.join(command)} ${{ciphers:+--key-type=aes}}" for command in keys),
+            shlex.join(("ceph", "config", "generate-minimal-conf", "-o", f"./{config}")))
