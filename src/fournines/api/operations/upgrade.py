@@ -13,7 +13,7 @@ from functools import partial
 from typing import NamedTuple
 
 from fournines.api.checking.advisories import mention
-from fournines.api.operations import release_upgrade
+from fournines.api.operations import ceph_upgrade, release_upgrade
 from fournines.api.operations.maintenance import drain_stages, drained, reboot_stages, resume_stages
 from fournines.api.operations.operation import Apply, Context, Local, Operation, Stage, Steps
 from fournines.api.operations.release_upgrade import at_release, data_migrations, migrations, while_mixed
@@ -54,8 +54,8 @@ class _Turn(NamedTuple):
 
 def upgrade(nodes: Collection[str] = (), *, refresh: bool = True, stop_after_first: bool = False,
             rollback: bool = False) -> Operation:
-    """Move to the file's release if the nodes run another. Otherwise update the packages of every node, or of
-    those in ``nodes``. With ``refresh``, planning runs ``apt-get update``.
+    """Move to the file's release if the nodes run another. Otherwise update the packages of every node and
+    then Ceph, or only the packages of ``nodes``. With ``refresh``, planning runs ``apt-get update``.
 
     ``stop_after_first`` ends a change of release after the first controller, and ``rollback`` undoes that."""
     packages = _Upgrade(tuple(nodes), refresh)
@@ -115,10 +115,11 @@ class _Upgrade:
         context.result["updates"] = {name: [{"name": each.name, "old": each.old, "new": each.new}
                                             for each in packages] for name, packages in pending.items()}
         lock = await self._new_lock(context, running)
-        if not pending and not is_resumed and not lock:
+        ceph, in_ceph = await self._ceph(context), ceph_upgrade.has_begun(context)
+        if not pending and not is_resumed and not lock and not ceph:
             return []
         _refuse_new_series(pending)
-        if not is_resumed and not lock:
+        if not is_resumed and not lock and not in_ceph:
             await require_settled(context, await pending_changes(context))
         elif lock and not context.remembered.get(_LOCK):
             await context.require_healthy()
@@ -126,7 +127,15 @@ class _Upgrade:
         awaits = partial(release_upgrade.holds_meanwhile, migrations(context))
         stages = [replace(each, awaits=awaits) if isinstance(each, Steps) else each
                   for each in await _node_stages(context, parts, pending)]
-        return [*lock, *_download(pending), *stages, *self._last_stages(context, pending)]
+        rest = [*lock, *_download(pending), *stages, *self._last_stages(context, pending)]
+        # Whichever part has stopped halfway comes first, because the other needs every member.
+        return [*ceph, *rest] if in_ceph else [*rest, *ceph]
+
+    async def _ceph(self, context: Context) -> list[Stage]:
+        """Ceph's release concerns all its nodes, so ``--node`` leaves it as it is."""
+        if self.only and ceph_upgrade.has_begun(context):
+            raise Refused("the upgrade of Ceph is unfinished", hint="leave --node out")
+        return [] if self.only else await ceph_upgrade.stages(context)
 
     async def _new_lock(self, context: Context, running: Mapping[str, releases.Running]) -> list[Stage]:
         """A newer lock or a pin gives another environment, to which an ordinary apply moves the units

@@ -45,6 +45,8 @@ def upgrade(
     rebooted for a new kernel. The first failure stops the upgrade and leaves that node drained, while the
     others keep serving. Run it again to continue.
 
+    It also moves a built-in Ceph to the release that this version of Fournines has, unless `--node` is given.
+
     If the file names a newer release, it installs that beside the old one, runs upstream's checks and writes
     a backup to the current directory. The services then move one node at a time, and instances keep running.
 
