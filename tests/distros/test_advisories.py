@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import socket
 import threading
+from dataclasses import replace
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
@@ -13,10 +14,12 @@ from distros.test_locked_release import HASH, written
 from fournines import api
 from fournines.api.checking.exposure import CONDITIONS
 from fournines.cli import run
-from fournines.distros import platform_of
+from fournines.distros import ceph, platform_of
 from fournines.distros.advisories import known
 
 NO_VERIFICATION = "config: {glance: {oslo_messaging_rabbit: {ssl_enforce_hostname_verification: false}}}"
+OF_CEPH = {"CVE-2025-30156": "protected", "CVE-2026-50152": "protected", "CVE-2026-39944": "unused",
+           "CVE-2026-54330": "unused"}
 ENTRIES = {"GHSA-1": {"aliases": ["CVE-2099-1"], "summary": "A \x1b[2J flaw"},
            "PYSEC-1": {"aliases": ["CVE-2099-1"], "details": "The same flaw"},
            "PYSEC-2": {"details": "On the second page\nmore"},
@@ -65,7 +68,7 @@ def osv(monkeypatch):
 @pytest.mark.parametrize("release", ["2026.1", "2026.2"])
 def test_every_advisory_knows_the_locked_version(release):
     environment = platform_of(release).release.environment
-    for advisory in known():
+    for advisory in (each for each in known() if each.package != "ceph"):
         assert advisory.affects(environment.wheel(advisory.package).version) is not None, advisory.id
         assert advisory.condition in ("", *CONDITIONS)
 
@@ -74,9 +77,24 @@ def test_what_the_lock_has_not_fixed_is_listed(tmp_path):
     assert statuses(written(tmp_path, "everything")) == {
         "CVE-2026-90460": "exposed", "OSSN-0101": "exposed", "OSSN-0105": "protected",
         "OSSN-0097": "protected", "LP-2167496": "protected",
-        "OSSN-0096": "protected", "CVE-2026-71196": "protected"}
+        "OSSN-0096": "protected", "CVE-2026-71196": "protected", **OF_CEPH}
     assert statuses(written(tmp_path, "everything", release="2026.2")) == {
-        "LP-2167496": "protected", "OSSN-0096": "protected"}
+        "LP-2167496": "protected", "OSSN-0096": "protected", **OF_CEPH}
+
+
+def test_ceph_is_listed_on_a_packaged_release_too_and_an_external_one_is_unknown(tmp_path, capsys):
+    file = written(tmp_path, "cloud", release="2025.1")
+    assert (run(["advisories", str(file)]), statuses(file)) == (0, OF_CEPH)
+    assert "is exposed until fournines upgrade" in " ".join(capsys.readouterr().out.split())
+    external = file.read_text().replace("file_size: 10GiB", "external: {config: a, keyrings: b}")
+    file.write_text(external.replace("storage, ", ""))
+    assert (run(["advisories", str(file)]), statuses(file)["CVE-2025-30156"]) == (2, "unknown")
+
+
+def test_a_lock_without_the_fix_of_ceph_is_exposed(tmp_path, monkeypatch):
+    earlier = replace(ceph.lock(), version="20.2.3")
+    monkeypatch.setattr(ceph, "lock", lambda: earlier)
+    assert statuses(written(tmp_path, "cloud"))["CVE-2026-50152"] == "exposed"
 
 
 @pytest.mark.parametrize(("more", "advisory", "status"), [

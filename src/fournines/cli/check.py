@@ -137,11 +137,12 @@ def advisories(
         "--osv-url", metavar="URL", help=f"As --osv, with this server instead of {OSV_URL}.")] = "",
     as_json: Json = False,
 ) -> int:
-    """List the known security advisories of the release's wheels, and whether the cluster is exposed.
+    """List the known security advisories of the wheels and of Ceph, and whether the cluster is exposed.
 
     It evaluates the cluster file with its pins, and not what the nodes run. The list is as old as this
     version of Fournines; `--osv` adds what the OSV database has today. Exit code 1 if the cluster is exposed,
-    else 2 if a status is unknown or OSV could not be asked.
+    else 2 if a status is unknown or OSV could not be asked. The other engines get their fixes from Debian,
+    and `fournines verify` warns of those that are pending.
 
     Examples: `fournines advisories cluster.yaml` · `fournines advisories --osv --json`
     """
@@ -176,6 +177,7 @@ def fetch_wheels(
 
     For a site without a package index: run it where there is one, and copy the cache to the workstation.
     There it downloads nothing, and confirms that every wheel has its hash. `XDG_CACHE_HOME` moves the cache.
+    The packages of a built-in Ceph's daemons are fetched too.
 
     Examples: `fournines fetch-wheels cluster.yaml` · `fournines fetch-wheels cluster.yaml --all`
     """
@@ -190,6 +192,8 @@ def fetch_wheels(
               f"{filled.fetched} of them are new")
     else:
         print(f"this cluster needs no wheels on release {filled.release}")
+    if filled.packages and not as_json:
+        print(f"{Path(filled.cache).with_name('packages')} has all {filled.packages} packages of Ceph")
     return 0
 
 
@@ -202,7 +206,8 @@ def _show_advisories(result: Advisories) -> None:
     if not result.is_locked:
         print(f"release {result.release} comes from Debian's packages, so Fournines has no list for it. "
               "See https://security-tracker.debian.org; fournines upgrade installs the fixes")
-        return
+        if not result.advisories:
+            return
     styles = {Status.EXPOSED: BAD, Status.UNKNOWN: DOUBTFUL, Status.PROTECTED: GOOD, Status.UNUSED: QUIET}
     table = Table.grid(padding=(0, 2))
     table.add_column(no_wrap=True)

@@ -1,4 +1,4 @@
-"""The known advisories of the releases that are installed from a lock. They are in advisories.toml."""
+"""The known advisories of what is installed from a lock. They are in advisories.toml."""
 
 from __future__ import annotations
 
@@ -17,14 +17,15 @@ class Advisory:
 
     id: str
     package: str
-    """The project's name in a lock."""
+    """The project's name in a release's lock, or ``ceph``."""
     effect: str
     affected: Sequence[str]
     """Ranges of versions, as in a requirement: ``>=12.1.1,<13``."""
     fixed: Sequence[str] = ()
     aliases: Sequence[str] = ()
     condition: str = ""
-    """If settings decide whether a cluster is exposed: a key of ``api.checking.exposure.CONDITIONS``."""
+    """If settings decide whether a cluster is exposed: a key of ``api.checking.exposure.CONDITIONS``, or
+    for Ceph one that ``api.checking.ceph_exposure`` knows."""
 
     def affects(self, version: str) -> bool | None:
         """Whether that version has the flaw. None if that is unknown."""

@@ -1,11 +1,12 @@
-"""The advisories that concern a cluster's wheels. It reads the cluster file, and reaches no node."""
+"""The advisories that concern a cluster's wheels and Ceph. It reads the cluster file, and reaches no node."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from fournines.api.checking import ceph_exposure
 from fournines.api.checking.exposure import CONDITIONS, Exposure, Status
 from fournines.distros import PLATFORMS
 from fournines.distros.advisories import Advisory, known
@@ -44,7 +45,7 @@ class Advisories:
 
     release: str
     is_locked: bool
-    """If not, the distribution's packages bring the fixes, and nothing is listed."""
+    """If not, the distribution's packages bring the fixes, and only Ceph's are listed."""
     advisories: tuple[Assessment, ...] = ()
     osv_asked: bool = False
     osv_error: str = ""
@@ -55,26 +56,31 @@ class Advisories:
 
 
 def advisories(opened: Opened, *, osv_url: str = "") -> Advisories:
-    """The release's known advisories, without those that the lock or a pin has fixed.
+    """The release's known advisories, without those that the lock or a pin has fixed, and Ceph's.
 
     With ``osv_url``, also those that this OSV server has for the cluster's wheels."""
     cluster = opened.cluster
     if cluster.platform.release.environment is None:
-        return Advisories(cluster.release, is_locked=False)
+        return Advisories(cluster.release, False, _by_urgency(_of_ceph(cluster)))
     blueprint = opened.blueprint_with_placeholders()
-    assessments, osv_error = list(_of_release(cluster, blueprint)), ""
+    assessments, osv_error = [*_of_release(cluster, blueprint), *_of_ceph(cluster)], ""
     if osv_url:
         try:
             assessments += _of_osv(osv_url, install.wheels_of(blueprint.steps), assessments)
         except FourninesError as problem:
             osv_error = problem.message
-    assessments.sort(key=lambda assessment: list(Status).index(assessment.status))
-    return Advisories(cluster.release, True, tuple(assessments), bool(osv_url) and not osv_error, osv_error)
+    return Advisories(cluster.release, True, _by_urgency(assessments), bool(osv_url) and not osv_error,
+                      osv_error)
+
+
+def _by_urgency(assessments: Iterable[Assessment]) -> tuple[Assessment, ...]:
+    return tuple(sorted(assessments, key=lambda assessment: list(Status).index(assessment.status)))
 
 
 def mention(cluster: Cluster, blueprint: Blueprint) -> str:
     """One line about the advisories to which the cluster is exposed, or an empty string."""
-    exposed = [f"{assessment.id} ({assessment.package})" for assessment in _of_release(cluster, blueprint)
+    exposed = [f"{assessment.id} ({assessment.package})"
+               for assessment in (*_of_release(cluster, blueprint), *_of_ceph(cluster))
                if assessment.status is Status.EXPOSED]
     if not exposed:
         return ""
@@ -109,6 +115,15 @@ def _of_release(cluster: Cluster, blueprint: Blueprint) -> Iterator[Assessment]:
             exposure = exposure._replace(remedy=_remedy(cluster, advisory))
         yield Assessment(advisory.id, tuple(advisory.aliases), wheel.name, wheel.version, advisory.effect,
                          *exposure, tuple(advisory.affected), tuple(advisory.fixed))
+
+
+def _of_ceph(cluster: Cluster) -> Iterator[Assessment]:
+    for advisory in known() if "ceph" in cluster.layers else ():
+        if advisory.package == ceph_exposure.PACKAGE:
+            yield Assessment(advisory.id, tuple(advisory.aliases), advisory.package,
+                             ceph_exposure.version(cluster), advisory.effect,
+                             *ceph_exposure.exposure(cluster, advisory), tuple(advisory.affected),
+                             tuple(advisory.fixed))
 
 
 def _remedy(cluster: Cluster, advisory: Advisory) -> str:
