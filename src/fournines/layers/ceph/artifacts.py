@@ -11,23 +11,24 @@ from fournines.artifacts.document import Scalar, notice, text_of, writable
 from fournines.blueprint.files import NodeDirectory, NodeFile
 from fournines.cluster.timers.ceph import detection
 from fournines.cluster.topology import Cluster, Node
-from fournines.layers.ceph import users
+from fournines.layers.ceph import trees, users
 from fournines.layers.ceph.topology import MIN_SIZE, REPLICAS, Topology
 from fournines.layers.layer import Site
 from fournines.layers.shipped_library import library, script
 
 CONFIG = "/etc/ceph/ceph.conf"
 SETUP, QUERY = "/usr/lib/fournines/ceph_setup.py", "/usr/lib/fournines/ceph_query.py"
+KEYS = "/usr/lib/fournines/ceph_keys.py"
 BOOTSTRAP_KEYRING = "/etc/fournines/ceph.mon.keyring"
 OSD_FILE = "/srv/fournines/ceph/block"
-MANAGER_PATH = "/usr/lib/fournines/ceph-mgr"
-BCRYPT = f"{MANAGER_PATH}/bcrypt.py"
 RESTART_DELAY_S = 3
-_EMPTY_BCRYPT = (b"# Hides bcrypt from ceph-mgr. Every module imports it, and PyO3 refuses to load it in a\n"
-                 b"# subinterpreter. Only the dashboard would use it.\n")
 
 Options = Mapping[str, Scalar]
 
+# Without these, daemons and clients accept both modes. So one node after the other can take them, and a
+# client that started earlier changes to the secure mode when it reconnects.
+_SECURE: Options = {f"ms_{peer}_mode": "secure"
+                    for peer in ("client", "service", "cluster", "mon_client", "mon_service", "mon_cluster")}
 # For every server of a lab. Its disk is that of a workstation, and one stall would be a warning for a day.
 _SHARED_DISK: Options = {"mon_data_avail_warn": 10, "bluestore_slow_ops_warn_lifetime": 60,
                          "bdev_stalled_read_warn_lifetime": 60}
@@ -67,6 +68,7 @@ def config(cluster: Cluster, ceph: Topology, node: Node) -> str:
         "fsid": ceph.fsid,
         "mon_host": " ".join(monitor_addresses(cluster.node(name), network) for name in ceph.monitors),
         **dict.fromkeys(("auth_cluster_required", "auth_service_required", "auth_client_required"), "cephx"),
+        **(_SECURE if cluster.tls.backends and ceph.spec.secure_mode else {}),
         **{name: value for name, value in timers.items() if name.startswith("mon_client_")}}
     sections: dict[str, Options] = {"global": shared}
     address = node.addresses.get(network)   # a mere client may have none
@@ -114,7 +116,7 @@ def _drop_in(daemon: str, config_text: str) -> NodeFile:
     unit = systemd.emit(systemd.document({
         "Unit": {"StartLimitIntervalSec": 0},
         "Service": {"Restart": "always", "RestartSec": RESTART_DELAY_S,
-                    **({"Environment": f"PYTHONPATH={MANAGER_PATH}"} if daemon == "mgr" else {})}}))
+                    **({"Environment": f"PYTHONPATH={trees.MANAGER_PATH}"} if daemon == "mgr" else {})}}))
     digest = hashlib.sha256(config_text.encode()).hexdigest()[:16]
     return NodeFile(drop_in_path(daemon), f"{unit}\n# Digest of {CONFIG}: {digest}\n".encode())
 
@@ -128,21 +130,19 @@ def directories(ceph: Topology, node: str) -> tuple[NodeDirectory, ...]:
 
 def files(site: Site, ceph: Topology, node: Node) -> tuple[NodeFile, ...]:
     """Everything that the layer writes on one node."""
-    def keyring(path: str, *entities: users.User, owner: str = "root", with_caps: bool = False) -> NodeFile:
+    def keyring(path: str, *entities: users.User, with_caps: bool = False) -> NodeFile:
         text = "".join(user.keyring(site.secrets, with_caps=with_caps) for user in entities)
-        return NodeFile(path, text.encode(), 0o600, owner, owner, secret=True)
+        return NodeFile(path, text.encode(), 0o600, secret=True)
 
     text = config(site.cluster, ceph, node)
     made = [NodeFile(CONFIG, text.encode())]
     if node.name in ceph.servers:
-        made += [script("ceph", SETUP), script("ceph", QUERY),
-                 *library("db_volumes", "disk_content", "osd_volumes")]
+        made += [*(script("ceph", path) for path in (SETUP, QUERY, KEYS)), *trees.files(ceph, node.name),
+                 *library("db_volumes", "disk_content", "first_monitor", "osd_volumes")]
     if node.name in ceph.monitors:
-        made += [_drop_in("mon", text), _drop_in("mgr", text), NodeFile(BCRYPT, _EMPTY_BCRYPT),
-                 keyring(BOOTSTRAP_KEYRING, users.MONITOR, users.ADMIN, with_caps=True),
-                 keyring("/etc/ceph/ceph.client.admin.keyring", users.ADMIN),
-                 keyring(f"/var/lib/ceph/mgr/ceph-{node.name}/keyring", users.manager(node.name),
-                         owner="ceph")]
+        made += [_drop_in("mon", text), _drop_in("mgr", text),
+                 keyring(BOOTSTRAP_KEYRING, users.ADMIN, with_caps=True),
+                 keyring("/etc/ceph/ceph.client.admin.keyring", users.ADMIN)]
     if node.name in ceph.osds:
         made += [_drop_in("osd", text), keyring("/etc/ceph/ceph.client.fournines.keyring", users.READER),
                  keyring("/var/lib/ceph/bootstrap-osd/ceph.keyring", users.BOOTSTRAP_OSD)]
