@@ -37,7 +37,7 @@ PROGRAM = 0o755
 # Units that are useless under UML, and would take a third of the boot time or fail.
 UNWANTED = (
     "dev-hugepages.mount", "getty.target", "ifupdown-pre.service", "ifupdown-wait-online.service",
-    "kmod-static-nodes.service", "modprobe@.service", "proc-sys-fs-binfmt_misc.automount",
+    "modprobe@.service", "proc-sys-fs-binfmt_misc.automount",
     "proc-sys-fs-binfmt_misc.mount", "sys-kernel-debug.mount", "sys-kernel-tracing.mount",
     "systemd-binfmt.service", "systemd-firstboot.service", "systemd-hwdb-update.service",
     "systemd-random-seed.service", "systemd-remount-fs.service", "systemd-sysusers.service",
