@@ -112,7 +112,7 @@ def test_a_lab_is_built_once_and_again_after_a_module_that_destroys_it(tmp_path)
         return [f"up {name}", *(f"put back, verify={each}" for each in verified), f"down {name}"]
 
     assert re.findall(r"<(.*?)>", done.stdout) == [
-        *lab("cloud 2026.1", True, True), *lab("cloud 2026.1"), *lab("controllers 2026.1", True, False),
+        *lab("cloud 2026.2", True, True), *lab("cloud 2026.2"), *lab("controllers 2026.2", True, False),
         *lab("controllers 2025.1", True), *lab("controllers zed", True)]
 
 

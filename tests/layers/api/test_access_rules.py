@@ -39,8 +39,8 @@ def test_every_api_names_its_type_in_the_catalog(example: str) -> None:
         for name in ("keystone_authtoken", "filter:authtoken"):
             if f"[{name}]".encode() in file.content and not file.path.endswith(".py"):
                 section = parsed(file.content)[name]
-                if list(section) == ["use"]:   # the packaged filter, which reads [keystone_authtoken]
-                    continue
+                if "use" in section and set(section) <= {"use", "oslo_config_project"}:
+                    continue   # the packaged filter, which reads [keystone_authtoken]
                 service = "heat-cfn" if file.path == heat.CFN_PASTE else file.path.split("/")[2]
                 configured[service] = section["service_type"]
                 assert section.getboolean("include_service_catalog", True), file.path
