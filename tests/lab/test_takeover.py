@@ -26,9 +26,10 @@ settings = configparser.ConfigParser(interpolation=None)
 settings.read("/etc/glance/glance-api.conf")
 url = settings["DEFAULT"]["transport_url"].replace("rabbit://", "amqp://")
 tls = {"cert_reqs": ssl.CERT_NONE} if ":5671" in url else False
-with kombu.Connection(url, ssl=tls, transport_options={"confirm_publish": True}) as connection:
+options = {"confirm_publish": True}
+with kombu.Connection(url, ssl=tls, connect_timeout=30, transport_options=options) as connection:
     queue = connection.SimpleQueue("kept", queue_args={"x-queue-type": "quorum"})
-    queue.put(sys.argv[1]) if sys.argv[1:] else print(queue.get(timeout=60).payload)
+    queue.put(sys.argv[1]) if sys.argv[1:] else print(queue.get(timeout=30).payload)
 """
 
 

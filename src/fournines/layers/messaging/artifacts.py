@@ -45,6 +45,7 @@ DISTRIBUTION_TLS = "/etc/rabbitmq/inter_node_tls.config"
 RELAY_UNIT, RELAY_PORT = "fournines-erl-call-relay.service", 25671
 RELAY = "/usr/lib/fournines/erl_call_relay.py"
 RELAY_FILES = (f"/etc/systemd/system/{RELAY_UNIT}", RELAY)
+SYNC_QUEUES = "/usr/lib/fournines/rabbitmq_sync.erl"
 HEAT_QUEUES = rabbitmq.Policy("fournines-heat", r"^(engine_worker|heat-engine-listener)\.[0-9a-f-]{36}$",
                               {"expires": 3_600_000})
 """An engine has a new ID at each start, and leaves its two queues behind. They go after an unused hour."""
@@ -94,6 +95,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
         NodeFile(DEFINITIONS, definitions(site), 0o640, "root", "rabbitmq", secret=True),
         NodeFile(BROKER_DROP_IN, systemd.emit(_broker_drop_in(site)).encode()),
         *(script("zed", path, 0o644) for path in patches(site)),
+        script("messaging", SYNC_QUEUES, 0o644),
         NodeFile(EPMD_DROP_IN, systemd.emit(_epmd_drop_in(node)).encode()),
         NodeFile(WATCHDOG_UNIT_FILE, systemd.emit(_watchdog_unit(site, node)).encode()),
         script("messaging", WATCHDOG),
@@ -229,7 +231,7 @@ def _broker_drop_in(site: Site) -> systemd.Document:
         "Service": {
             "Restart": "on-failure",
             "RestartSec": site.timers.seconds("systemd.restart_delay"),
-            **({"Environment": evaluating(*patches(site))} if patches(site) else {}),
+            "Environment": evaluating(*patches(site), SYNC_QUEUES),
             "ExecStartPost": WRITTEN,
             "TimeoutStartSec": waiting_s + 300,
         },
