@@ -26,7 +26,6 @@ from fournines.engine.steps.decide import (
     Decision,
     DecisionKind,
     decide,
-    drift,
     precondition_now,
     still_needed,
 )
@@ -188,11 +187,12 @@ def _changes(blueprint: Blueprint, requests: Sequence[Request], snapshot: Snapsh
         compared = diff_of(node, request, secret) if isinstance(request, WriteFile) else Comparison()
         seen = file_state(snapshot, node, request.path)
         rewrites = isinstance(request, WriteFile) and seen is not None and bool(seen.sha256)
-        change = FileChange(request.path, drift(request, snapshot, node), compared.diff, secret, rewrites,
+        desired_state = PathState.of_request(request)
+        change = FileChange(request.path, desired_state.drift_from(seen), compared.diff, secret, rewrites,
                             compared.options, compared.unmanaged)
         if seen is None:
             change = replace(change, kind="new")
-        elif rewrites and seen.sha256 != PathState.of_request(request).sha256:
+        elif rewrites and seen.sha256 != desired_state.sha256:
             change = replace(change, kind="content")
         changes.append(change)
     return tuple(changes)
