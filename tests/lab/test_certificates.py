@@ -3,12 +3,10 @@
 from __future__ import annotations
 
 import ssl
-import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import timedelta
 from functools import partial
-from http.client import HTTPException
 
 import pytest
 
@@ -19,10 +17,11 @@ from fournines.cluster.needs import TLS_AUTHORITY
 from fournines.cluster.tls import authority, pem
 from fournines.layers import tls
 from fournines.layers.api.records import DRILL_SECRET
+from lab.background import repeating
 from lab.conftest import on
 from lab.controlplane import ControlPlane
 from lab.stalls import VIP
-from lab.test_tls import link, log_in, no_failed_login
+from lab.test_tls import link, log_in, no_failed_login, try_login
 from selection import RELEASES
 
 pytestmark = [pytest.mark.on_lab("controllers", area="certificates"), pytest.mark.only_on(RELEASES[0])]
@@ -80,22 +79,9 @@ def test_one_command_repairs_what_has_expired(plane: ControlPlane, command, rebo
 @contextmanager
 def logging_in(plane: ControlPlane, roots: str) -> Iterator[None]:
     """No handshake may fail. A restart may fail a request, as in any other apply."""
-    password, context, results, stop = plane.secrets()[DRILL_SECRET], trusting(roots), [], threading.Event()
-
-    def run() -> None:
-        while not stop.wait(1.0):
-            try:
-                results.append(log_in(plane, password, context))
-            except (OSError, HTTPException) as problem:
-                results.append(problem)
-
-    thread = threading.Thread(target=run)
-    thread.start()
-    try:
+    password, context = plane.secrets()[DRILL_SECRET], trusting(roots)
+    with repeating(lambda: try_login(plane, password, context), 1.0) as results:
         yield
-    finally:
-        stop.set()
-        thread.join()
     failed = [each for each in results if each != 201]
     print(f"{len(failed)} of {len(results)} logins failed: {failed}")
     assert not any(isinstance(each, ssl.SSLCertVerificationError) for each in failed)

@@ -6,12 +6,12 @@ The tests run in this order on one lab.
 from __future__ import annotations
 
 import os
-import threading
 from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
 
+from lab.background import repeating
 from lab.cloud import BOOT_ID, create_instance, in_guest, openstack, ssh_words
 from lab.conftest import on
 from lab.controlplane import DEPLOY_TIMEOUT_S, ControlPlane, changed, removed_afterwards
@@ -87,19 +87,8 @@ def list_servers(plane, scheme):
 
 @contextmanager
 def working_client(plane, scheme):
-    results, stop = [], threading.Event()
-
-    def run():
-        while not stop.wait(15):
-            results.append(list_servers(plane, scheme))
-
-    thread = threading.Thread(target=run)
-    thread.start()
-    try:
+    with repeating(lambda: list_servers(plane, scheme), 15) as results:
         yield
-    finally:
-        stop.set()
-        thread.join()
     results.append(list_servers(plane, scheme))
     print(f"the client ran {len(results)} times with {scheme}")
     assert [each.err for each in results if each.out.split() != ["test"]] == []

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import ssl
-import threading
 from contextlib import closing, contextmanager
 from http.client import HTTPConnection, HTTPException
 
@@ -12,6 +11,7 @@ import pytest
 
 from fournines.layers import tls
 from fournines.layers.api.records import DRILL_SECRET, DRILL_USER
+from lab.background import repeating
 from lab.conftest import connect
 from lab.controlplane import EXAMPLE, up_and_applied
 from lab.stalls import VIP
@@ -35,24 +35,19 @@ def log_in(plane, password, context):
         return client.getresponse().status
 
 
+def try_login(plane, password, context):
+    """The status, or the error of the connection."""
+    try:
+        return log_in(plane, password, context)
+    except (OSError, HTTPException) as problem:
+        return problem
+
+
 @contextmanager
 def no_failed_login(plane, context):
-    password, results, stop = plane.secrets()[DRILL_SECRET], [], threading.Event()
-
-    def run():
-        while not stop.wait(0.5):
-            try:
-                results.append(log_in(plane, password, context))
-            except (OSError, HTTPException) as problem:
-                results.append(repr(problem))
-
-    thread = threading.Thread(target=run)
-    thread.start()
-    try:
+    password = plane.secrets()[DRILL_SECRET]
+    with repeating(lambda: try_login(plane, password, context), 0.5) as results:
         yield
-    finally:
-        stop.set()
-        thread.join()
     assert set(results) == {201}
 
 
