@@ -1,2 +1,0 @@
-# Hides bcrypt from ceph-mgr. Every module imports it, and PyO3 refuses to load it in a
-# subinterpreter. Only the dashboard would use it.
