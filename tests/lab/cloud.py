@@ -5,15 +5,29 @@ from __future__ import annotations
 import json
 import subprocess
 import time
+from contextlib import contextmanager
+from itertools import pairwise
 
 from ruamel.yaml import YAML
 
+from lab.conftest import on
 from lab.controlplane import DEPLOY_TIMEOUT_S, ControlPlane, changed
 from lab.labs import with_services
 
 THIRD_COMPUTE = ("\nlayers:", "\n  - {name: cmp3, roles: [compute], rack: r3, management: 192.168.52.23, "
                               "tunnel: 10.0.53.23}\nlayers:")
 BOOT_ID = "cat /proc/sys/kernel/random/boot_id"
+# Each second it writes the next number to that sector of the volume, and reports it once Ceph has it.
+_WRITER = ("n=1; until [ -e /tmp/enough ]; do "
+           "echo $n | sudo dd of=/dev/vdb seek=$n conv=sync,fsync 2>/dev/null || exit; "
+           "echo $n $(cut -d' ' -f1 /proc/uptime); n=$((n + 1)); sleep 1; done")
+LONGEST_WRITE_S = 120.0   # Linux reports a task as hung after that time
+_READER = """
+import rados, rbd, sys
+with rados.Rados(conffile="/etc/ceph/ceph.conf") as cluster, cluster.open_ioctx("volumes") as pool:
+    with rbd.Image(pool, "volume-" + sys.argv[1], read_only=True) as image:
+        print(image.read(512, 512 * int(sys.argv[2])).replace(b"\\0", b"").decode())
+"""
 
 
 def openstack(plane: ControlPlane, *words: str) -> str:
@@ -80,3 +94,25 @@ def create_instance(plane: ControlPlane, *, with_volume: bool = True) -> str:
         openstack(plane, "server", "add", "volume", "test", "test")
         in_guest(plane, floating["floating_ip_address"], "test -b /dev/vdb")   # it attaches asynchronously
     return floating["floating_ip_address"]
+
+
+@contextmanager
+def writing_instance(plane: ControlPlane):
+    """The instance writes to its volume through the block, without a restart. Ceph must then have every write
+    that it acknowledged."""
+    address = create_instance(plane)
+    in_guest(plane, address, "rm -f /tmp/enough; sudo dd if=/dev/zero of=/dev/vdb bs=1M count=8 conv=fsync")
+    boot = in_guest(plane, address, BOOT_ID)
+    in_guest(plane, address, f"({_WRITER}; echo ended) </dev/null >/tmp/writes 2>&1 &")
+    try:
+        yield
+    finally:
+        in_guest(plane, address, "touch /tmp/enough")
+    said = in_guest(plane, address, "sleep 10; cat /tmp/writes").splitlines()
+    assert (said[-1], in_guest(plane, address, BOOT_ID)) == ("ended", boot)
+    numbers, times = zip(*(line.split() for line in said[:-1]), strict=True)
+    longest_s = max(float(after) - float(before) for before, after in pairwise(times))
+    print(f"{len(numbers)} writes; the longest time between two was {longest_s:.1f} s")
+    volume = openstack(plane, "volume", "show", "test", "-fvalue", "-cid").strip()
+    assert tuple(on(plane.lab, "ctl1", "python3", "-c", _READER, volume, numbers[-1]).split()) == numbers
+    assert longest_s < LONGEST_WRITE_S

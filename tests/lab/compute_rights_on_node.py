@@ -1,10 +1,13 @@
-"""Clients for test_compute_rights.py, which run on a node: python3 -c SOURCE FUNCTION, with JSON as input."""
+"""Clients for compute_rights.py, which run on a node: python3 -c SOURCE FUNCTION, with JSON as input."""
 
+import configparser
+import hmac
 import json
 import socket
 import ssl
 import sys
 import tempfile
+import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 
@@ -38,26 +41,56 @@ def admitting(identity, host, ports):
         return [port for port, is_admitted in zip(ports, pool.map(admits, ports), strict=True) if is_admitted]
 
 
-def broker_answers(queues):
-    """The AMQP code with which the broker answers nova-compute's account when it asks for a message."""
-    import configparser
+def read_settings(text):
+    settings = configparser.ConfigParser(interpolation=None, strict=False)
+    settings.read_string(text)
+    return settings
 
+
+def broker_answers(nova_conf, queues):
+    """The AMQP code with which the broker answers that file's account when it asks for a message."""
     import amqp
     import kombu
 
-    settings = configparser.ConfigParser(interpolation=None, strict=False)
-    settings.read("/etc/nova/nova-compute.conf")
-    url = settings["DEFAULT"]["transport_url"].replace("rabbit://", "amqp://")
+    url = read_settings(nova_conf)["DEFAULT"]["transport_url"].replace("rabbit://", "amqp://")
 
     def answer(queue):
         with kombu.Connection(url, ssl={"cert_reqs": ssl.CERT_NONE}) as connection:
             try:
+                connection.ensure_connection(max_retries=0, reraise_as_library_errors=False)
                 connection.channel().basic_get(queue)
             except amqp.AMQPError as error:
                 return error.reply_code
         return 200
 
     return [answer(queue) for queue in queues]
+
+
+def http_status(url, headers, body=None):
+    request = urllib.request.Request(url, body and json.dumps(body).encode(), headers)  # noqa: S310
+    try:
+        with urllib.request.urlopen(request, timeout=60, context=unverified()) as reply:  # noqa: S310
+            return reply.status
+    except urllib.error.HTTPError as refusal:
+        return refusal.code
+
+
+def keystone_answers(nova_conf):
+    """The status of a login with that file's account."""
+    login = read_settings(nova_conf)["placement"]
+    user = {"name": login["username"], "domain": {"id": "default"}, "password": login["password"]}
+    return http_status(f"{login['auth_url'].removesuffix('/v3')}/v3/auth/tokens",
+                       {"Content-Type": "application/json"},
+                       {"auth": {"identity": {"methods": ["password"], "password": {"user": user}}}})
+
+
+def metadata_answers(agent_ini, instance, project):
+    """The status of a request for an instance's metadata, signed with that file's secret."""
+    agent = read_settings(agent_ini)["DEFAULT"]
+    signature = hmac.new(agent["metadata_proxy_shared_secret"].encode(), instance.encode(), "sha256")
+    return http_status(f"https://{agent['nova_metadata_host']}:{agent['nova_metadata_port']}/latest/meta-data/",
+                       {"X-Instance-ID": instance, "X-Tenant-ID": project, "X-Forwarded-For": "10.20.0.5",
+                        "X-Instance-ID-Signature": signature.hexdigest()})
 
 
 def console_greeting(host, port, token):

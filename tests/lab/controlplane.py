@@ -110,6 +110,12 @@ class ControlPlane:
         """Run a command to completion."""
         return wait_for_exit(self.start(*argv, within=within), timeout_s)
 
+    def succeed(self, *argv: str | Path) -> Done:
+        """Run a command that must exit with 0, and may take as long as a deployment."""
+        done = self.run(*argv, timeout_s=DEPLOY_TIMEOUT_S)
+        assert done.code == 0, done.out[-4000:] + done.err[-4000:]
+        return done
+
     def under_load(self, *commands: str, timeout_s: float = 2400.0,
                    skip: Iterable[str] = ()) -> dict[str, int]:
         """Run shell commands in turn while the drill's clients work. Each must succeed, no acknowledged write

@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from lab.ceph import assert_runs_the_locked_release
+from lab.ceph import assert_runs_the_locked_release, ceph
 from lab.conftest import on
-from lab.controlplane import ControlPlane, one_at_a_time
+from lab.controlplane import ControlPlane, kill_once, one_at_a_time
 
 pytestmark = pytest.mark.on_lab("ceph")
 
@@ -107,3 +107,22 @@ def test_a_restore_without_the_osds_must_be_told_so(plane: ControlPlane, tmp_pat
 
     assert said.code == 0, said.out + said.err
     assert on(plane.lab, "ctl1", "rbd", "ls", "volumes") == ""
+
+
+def test_every_key_is_rotated_although_the_command_is_killed_twice(plane: ControlPlane) -> None:
+    def keys() -> set[str]:
+        users = (*ceph(plane, "auth ls")["auth_dump"], *ceph(plane, "auth get mon."))
+        return {user["key"] for user in users}
+
+    digest, before = write_image(plane, "ctl1", "kept"), keys()
+    rotate = ("rotate", "ceph-keys", "--yes")
+    for step in ("switch to the administrator's new key", "stop the OSDs of ctl2 and replace their keys"):
+        done = {"event": "ActionDone", "step": f"ceph: {step}"}
+        kill_once(plane.start(*rotate, "--json"), lambda event, done=done: done.items() <= event.items())
+    plane.succeed(*rotate)
+
+    assert keys() & before == set()
+    assert "noout" not in ceph(plane, "osd dump")["flags"]
+    plane.assert_no_plan()
+    plane.lose_all_power()
+    assert read_image(plane, "ctl3", "kept") == digest

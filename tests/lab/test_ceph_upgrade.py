@@ -43,12 +43,6 @@ with rados.Rados(conffile="/etc/ceph/ceph.conf", name="client.tester") as cluste
 """
 
 
-def succeed(plane: ControlPlane, *argv: str) -> str:
-    said = plane.run(*argv, timeout_s=3600)
-    assert said.code == 0, said.out + said.err
-    return said.out
-
-
 @pytest.mark.long
 def test_upgrade_moves_ceph_and_loses_no_write(can_host: None, tmp_path: Path) -> None:
     plane = ControlPlane(tmp_path / "cluster.yaml")
@@ -61,20 +55,20 @@ def test_upgrade_moves_ceph_and_loses_no_write(can_host: None, tmp_path: Path) -
         on(plane.lab, "ctl1", "sh", "-ec", 'printf %s "$0" >/root/writer; systemd-run python3 /root/writer',
            WRITER)
         keep_as_it_is(plane.file)
-        succeed(plane, "apply", "--yes")
+        plane.succeed("apply", "--yes")
         assert all(" 18.2." in version for version in ceph(plane, "versions")["overall"])
 
         upgrade = ("upgrade", "--no-refresh", "--yes")
         kill_once(plane.start(*upgrade, "--json"), lambda event: event["event"] == "ActionDone"
                   and event["step"] == "ceph: stop the OSDs of ctl2 and replace their keys")
-        succeed(plane, *upgrade)
+        plane.succeed(*upgrade)
 
         on(plane.lab, "ctl1", "touch", "/run/enough")
         eventually(lambda: "ended" in on(plane.lab, "ctl1", "ls", "/run").split(), "the writer ends", 60.0)
         writes = list(map(float, on(plane.lab, "ctl1", "cat", "/root/writes").split()))
         print(f"{len(writes)} writes; the slowest took {max(writes):.1f} s")
         assert max(writes) < LONGEST_GAP_S
-        assert "nothing to do" in succeed(plane, *upgrade)
+        assert "nothing to do" in plane.succeed(*upgrade).out
         assert "noout" not in ceph(plane, "osd dump")["flags"]
         plane.assert_no_plan()
 

@@ -220,19 +220,3 @@ def test_a_compute_is_added_and_removed_with_its_records(plane: ControlPlane, ad
     plane.under_load("fournines node remove cmp3 --yes", skip=("images", "transfer", "volume"))
     assert not any(records())
     plane.assert_no_plan()
-
-
-@changes_computes
-def test_a_compute_has_none_of_its_former_secrets_after_its_rotation(plane: ControlPlane,
-                                                                     address: str) -> None:
-    before = plane.secrets()
-    done = plane.run("rotate", "node", "cmp1", "--yes", "--json", timeout_s=5400.0)
-    assert done.code == 0, done.out[-4000:] + done.err
-    rotated, after = json.loads(done.out.splitlines()[-1])["result"]["rotated"], plane.secrets()
-    assert {"compute.migration", "api.nova.metadata", "tls.node.cmp1"} <= set(rotated)
-    assert [name for name in rotated if after[name] == before[name]] == []
-    source = host_of(plane)
-    openstack(plane, "server", "migrate", "--live-migration", "--wait", "test")
-    assert host_of(plane) != source
-    in_guest(plane, address, "true")
-    plane.assert_no_plan()

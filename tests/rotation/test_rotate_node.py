@@ -129,14 +129,15 @@ def staying(node: str) -> tuple[list[str], set[str]]:
     own_key = generate(SecretNeed("instances.authkey", SecretKind.COROSYNC_KEY))   # not Corosync's
     site = replace(site, secrets={**site.secrets, "instances.authkey": own_key})
     held = node_rotation.held_by(api.load(EXAMPLES / "everything.yaml"), site, node)
-    parts = node_rotation.rotations(site, held)
+    parts = node_rotation.rotations(site, held, node)
     left = held.difference(*(covered for covered, _ in parts))
-    return [each.name for _, each in parts], {name for name in left if not name.startswith("ceph.")}
+    return [each.name for _, each in parts], left
 
 
 def test_what_stays_of_a_compute_and_of_a_controller():
     """A new secret needs a rotation, or a row under "What is not rotated" in the manual."""
-    assert staying("cmp1") == (["rotate passwords", "rotate shared-keys", "rotate ca"], {"instances.authkey"})
+    assert staying("cmp1") == (
+        ["rotate passwords", "rotate shared-keys", "rotate ca", "rotate ceph-keys --only instances"], set())
     assert staying("ctl1")[1] == {
         "api.barbican.master-keys", "api.heat.encryption-key", "api.keystone.credential-keys", "database.sst",
-        "fencing.bmc", "fencing.pdu", "instances.authkey", "swift.hash-prefix", "swift.hash-suffix"}
+        "fencing.bmc", "fencing.pdu", "swift.hash-prefix", "swift.hash-suffix"}

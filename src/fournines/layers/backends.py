@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import hashlib
 import uuid
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 from fournines.cluster.topology import CONTROLLER, Cluster, Node, Stage
@@ -117,6 +118,12 @@ def ceph_user(cluster: Cluster, usual: str) -> str:
     """The name of a service's Ceph user. An external cluster may have another."""
     ceph: Any = cluster.layers["ceph"]
     return str(ceph.user(usual))
+
+
+def ceph_key_digest(secrets: Mapping[str, str], user: str) -> str:
+    """It changes with the user's key, in a built-in or an external cluster."""
+    key = secrets.get(f"ceph.client.{user}", "") + secrets.get(f"ceph.external.client.{user}", "")
+    return hashlib.sha256(key.encode()).hexdigest()[:16]
 
 
 def ceph_pool(cluster: Cluster, usual: str) -> str:

@@ -97,7 +97,8 @@ def cluster_state(**fields):
     return health.ClusterState(**{**blank, **fields})
 
 
-OLD = cluster_state(osd_release="reef", service_cipher="", weak_keys=("mon.", "osd.0", "osd.1"))
+OLD = cluster_state(osd_release="reef", service_cipher="", 
+                    daemon_keys=("mon. weak 0", "osd.0 weak 1", "osd.1 weak 2", "osd.3 strong 3"))
 NEW = cluster_state(osd_release=release.NAME, service_cipher=keys.STRONG)
 
 
@@ -153,11 +154,11 @@ def test_an_osd_and_the_monitors_get_the_same_new_key_and_only_on_stdin(upgraded
 
 
 @pytest.mark.parametrize(("weak", "expected"), [
-    (("osd.1",), ["stop the OSDs of ctl2 and replace their keys", "register the keys of the OSDs of ctl2",
-                  "start the OSDs of ctl2"]),
+    (("osd.1 weak 2",), ["stop the OSDs of ctl2 and replace their keys",
+                         "register the keys of the OSDs of ctl2", "start the OSDs of ctl2"]),
     ((), ["start the OSDs of ctl2"])])
 def test_a_run_that_was_killed_while_osds_were_stopped_continues_with_their_keys(upgraded, weak, expected):
-    state = dataclasses.replace(OLD, weak_keys=weak)
+    state = dataclasses.replace(OLD, daemon_keys=weak)
     values = {name: {trees.TREES: on_tree(), health.CLUSTER: state,
                      health.OSDS: health.LocalOsds(int(name != "ctl2"), name != "ctl2")} for name in SERVERS}
     acting = [step.name.removeprefix("ceph: ") for step in upgraded(on_tree(), state)

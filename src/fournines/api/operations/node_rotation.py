@@ -2,16 +2,15 @@
 
 from __future__ import annotations
 
-import copy
 from collections.abc import Collection, Sequence
-from dataclasses import replace
 from functools import partial
 from itertools import chain
 
 from fournines.api.context import Opened
-from fournines.api.operations import administrator, certificates, rotation
+from fournines.api.operations import administrator, ceph_rotation, certificates, rotation
 from fournines.api.operations.fernet_state import refuse_shared_lab
-from fournines.api.operations.operation import Context, Local, Operation, Stage
+from fournines.api.operations.operation import Context, Operation, Stage
+from fournines.api.operations.series import in_turn
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.node_names import name_list
 from fournines.cluster.needs import SecretKind
@@ -25,7 +24,6 @@ from fournines.layers.membership.fencing import KEY_SECRET
 from fournines.layers.messaging.artifacts import COOKIE_SECRET
 
 _PUBLIC = (OWNER_SECRET, FSID_SECRET, ".ca", ".certificate", ".conf")   # the ends of names that open nothing
-_DONE = "done"
 
 
 def rotate_node(name: str, *, on_lab: bool = False) -> Operation:
@@ -34,9 +32,9 @@ def rotate_node(name: str, *, on_lab: bool = False) -> Operation:
                      f"Rotate them? {name} gets the new secrets too, so it must be reinstalled or off")
 
 
-def rotations(site: Site, held: set[str]) -> list[tuple[set[str], Operation]]:
-    """The rotations that cover any of these secrets, in order, each with those that it covers. Tokens are
-    revoked last, when no old password gives a new one."""
+def rotations(site: Site, held: set[str], node: str) -> list[tuple[set[str], Operation]]:
+    """The rotations that cover any of the node's secrets, in order, each with those that it covers. Tokens
+    are revoked last, when no old password gives a new one."""
     services = {kind: names for kind, names in rotation.service_accounts(site).items() if held & set(names)}
     fixed = {kind: names for kind, names in rotation.fixed_accounts(site).items() if held & set(names)}
     issued = [need.name for need in site.exchange.secrets if need.kind is SecretKind.TLS_CERTIFICATE]
@@ -48,6 +46,7 @@ def rotations(site: Site, held: set[str]) -> list[tuple[set[str], Operation]]:
         ((COOKIE_SECRET,), rotation.rotate_cookie()),
         ((KEY_SECRET,), rotation.rotate_corosync_key()),
         (issued, certificates.replace_ca()),
+        *ceph_rotation.parts(site, held, node),
         ((FERNET_SECRET,), rotation.revoke_tokens()),
     )
     return [(covered, operation) for names, operation in every if (covered := held.intersection(names))]
@@ -89,29 +88,9 @@ async def _stages(node: str, on_lab: bool, context: Context) -> Sequence[Stage]:
         refuse_shared_lab(opened)
     await context.skip_lost_computes("They keep the old secrets until the next apply")
     held = held_by(opened, site, node)
-    parts = rotations(site, held)
+    parts = rotations(site, held, node)
     staying = sorted(held.difference(*(covered for covered, _ in parts)))
     context.result.update(rotated=sorted(held.difference(staying)), not_rotated=staying)
     if staying:
         context.notice(f"{node} has held these secrets too, which are not rotated: {', '.join(staying)}")
-    stages: list[Stage] = []
-    for _, operation in parts:
-        if operation.name not in context.remember(_DONE, list[str]()):
-            own = await operation.stages(_context_of(operation, context, is_next=not stages))
-            stages += [*(replace(each, title=f"{operation.name}: {each.title}") for each in own),
-                       Local(f"{operation.name}: record that it is done", partial(_record, operation.name))]
-    return stages
-
-
-def _context_of(operation: Operation, context: Context, *, is_next: bool) -> Context:
-    """Only the next rotation checks the cluster, which it may have left unsettled itself. The others begin
-    after an apply that has succeeded."""
-    own = copy.copy(context)
-    own.remembered = context.remember(operation.name, {})
-    if not is_next:
-        own.blueprint = replace(context.blueprint, steps=(), invariants=())
-    return own
-
-
-async def _record(name: str, context: Context) -> None:
-    context.remember(_DONE, list[str]()).append(name)
+    return await in_turn(context, [operation for _, operation in parts])

@@ -37,6 +37,7 @@ from fournines.layers.backup import copies
 from fournines.layers.compute import migration
 from fournines.layers.database import DRILL
 from fournines.layers.host import expiry
+from fournines.layers.instances.artifacts import KEY_SECRET as REMOTE_KEY_SECRET
 from fournines.layers.layer import Site
 from fournines.layers.membership.fencing import KEY_SECRET
 from fournines.layers.messaging import cookie
@@ -53,7 +54,8 @@ _MEANWHILE = {"drills": "a drill that is running fails",
 SHARED_KEYS = {backends.METADATA_SECRET: "instances get no metadata", migration.SECRET: "migrations fail",
                copies.SECRET: "backups are not copied", TOKEN_CACHE_SECRET: "more tokens go to Keystone",
                horizon.KEY_SECRET: "the dashboard's sessions end",
-               openid.COOKIE_SECRET: "logins through OpenID Connect fail"}
+               openid.COOKIE_SECRET: "logins through OpenID Connect fail",
+               REMOTE_KEY_SECRET: "Pacemaker fences a compute to which it must connect again"}
 """The keys that no stored data depend on, each with what happens while nodes have different ones."""
 _FORMER_COOKIE = f"{COOKIE_SECRET}.former"   # between rotations, it equals the cookie
 
@@ -233,7 +235,7 @@ async def _in_place(context: Context, names: Sequence[str], what: str) -> Sequen
     install = Apply(f"install the {what}{_restarts(context, names)}")
     if await _is_generated(context, names):
         return [install]
-    return [Local(f"generate {what}", partial(_replace, SecretKind.PASSWORD, names)), install]
+    return [Local(f"generate {what}", partial(replace_secrets, names)), install]
 
 
 async def _cookie_stages(on_lab: bool, context: Context) -> Sequence[Stage]:
@@ -275,7 +277,7 @@ async def _corosync_stages(context: Context) -> Sequence[Stage]:
     install = Apply("write the key on every member, and reload Corosync")
     if await _is_generated(context, (KEY_SECRET,)):
         return [install]
-    return [Local("generate a new key", partial(_replace, SecretKind.COROSYNC_KEY, (KEY_SECRET,))), install]
+    return [Local("generate a new key", partial(replace_secrets, (KEY_SECRET,))), install]
 
 
 async def _is_generated(context: Context, names: Sequence[str]) -> bool:
@@ -290,8 +292,10 @@ async def _is_generated(context: Context, names: Sequence[str]) -> bool:
     return False
 
 
-async def _replace(kind: SecretKind, names: Collection[str], context: Context) -> None:
-    context.store.put({name: (kind, generate(SecretNeed(name, kind))) for name in names})
+async def replace_secrets(names: Collection[str], context: Context) -> None:
+    """Generate new values for these secrets of the cluster, in one write."""
+    needs = [need for need in context.site.exchange.secrets if need.name in names]
+    context.store.put({need.name: (need.kind, generate(need)) for need in needs})
 
 
 async def _fernet_stages(install: bool, context: Context) -> Sequence[Stage]:

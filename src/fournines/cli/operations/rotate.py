@@ -35,6 +35,14 @@ class FixedAccounts(StrEnum):
     TELEMETRY = "telemetry"
 
 
+class CephKeys(StrEnum):
+    """The choices of ``rotate ceph-keys``."""
+
+    CLIENTS = "clients"
+    DAEMONS = "daemons"
+    INSTANCES = "instances"
+
+
 def add_to(rotating: typer.Typer) -> None:
     """Register the commands."""
     rotating.command()(fernet)
@@ -47,6 +55,7 @@ def add_to(rotating: typer.Typer) -> None:
     rotating.command()(corosync)
     rotating.command()(cookie)
     rotating.command()(shared_keys)
+    rotating.command()(ceph_keys)
     rotating.command()(node)
 
 
@@ -161,7 +170,7 @@ def shared_keys(
     ssh_config: SshConfig = None, verbose: Verbose = False, yes: Yes = False,
     work_timeout: WorkTimeout = None,
 ) -> int:
-    """Replace the keys of metadata, migrations, backups' copies, the token cache and browsers' sessions.
+    """Replace the keys of metadata, migrations, pacemaker-remote, backup copies, the token cache and logins.
 
     Each of those fails until all nodes have its new key. Instances keep running.
 
@@ -172,6 +181,29 @@ def shared_keys(
 
     opened = open_for_restarts(file, work_timeout)
     return run_operation(opened, rotate_shared_keys(on_lab=is_lab(opened, via)), dry_run=dry_run,
+                         as_json=as_json, via=via, ssh_config=ssh_config, verbose=verbose, yes=yes)
+
+
+def ceph_keys(
+    file: MaybeFile = None,
+    only: Annotated[list[CephKeys] | None, typer.Option(
+        "--only", help="Rotate only these keys. May be repeated.")] = None,
+    dry_run: DryRun = False, as_json: JsonOperation = False, via: ViaOption = Via.AUTO,
+    ssh_config: SshConfig = None, verbose: Verbose = False, yes: Yes = False,
+    work_timeout: WorkTimeout = None,
+) -> int:
+    """Replace the keys of a built-in Ceph: those of its clients, its daemons and the instances.
+
+    The daemons restart one node at a time. Each running instance that uses Ceph migrates live twice. After an
+    interruption, run this command again before any `apply`.
+
+    Examples: `fournines rotate ceph-keys --dry-run` · `fournines rotate ceph-keys --only instances`
+    """
+    from fournines.api.operations.ceph_rotation import rotate_ceph_keys
+    from fournines.cli.operations.run import run_operation
+
+    opened = open_for_restarts(file, work_timeout)
+    return run_operation(opened, rotate_ceph_keys(only or (), on_lab=is_lab(opened, via)), dry_run=dry_run,
                          as_json=as_json, via=via, ssh_config=ssh_config, verbose=verbose, yes=yes)
 
 

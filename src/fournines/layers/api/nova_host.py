@@ -20,9 +20,9 @@ def _environment(site: Site, controller: str) -> dict[str, str]:
                                      "url": f"{nova.SERVICE.member_url(site, node)}/v2.1"})}
 
 
-def sent(site: Site, controller: str, command: str, compute: str) -> Run:
+def sent(site: Site, controller: str, command: str, compute: str, *ids: str) -> Run:
     """With the script on standard input, for a cluster that an earlier version may have applied."""
-    return Run((*NODE_PYTHON, "-", command, compute), stdin=SCRIPT_FILE.content.decode(),
+    return Run((*NODE_PYTHON, "-", command, compute, *ids), stdin=SCRIPT_FILE.content.decode(),
                env=_environment(site, controller), timeout_s=_FACTS_S if command == "facts" else _CHANGE_S)
 
 

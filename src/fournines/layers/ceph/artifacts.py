@@ -128,22 +128,27 @@ def directories(ceph: Topology, node: str) -> tuple[NodeDirectory, ...]:
     return (NodeDirectory(f"/var/lib/ceph/mgr/ceph-{node}", 0o750, "ceph", "ceph"),)
 
 
+def _keyring(site: Site, path: str, user: users.User, *, with_caps: bool = False) -> NodeFile:
+    return NodeFile(path, user.keyring(site.secrets, with_caps=with_caps).encode(), 0o600, secret=True)
+
+
+def admin_keyrings(site: Site) -> tuple[NodeFile, NodeFile]:
+    """On the monitors' nodes: the one with capabilities, and the one that the tools read."""
+    return (_keyring(site, BOOTSTRAP_KEYRING, users.ADMIN, with_caps=True),
+            _keyring(site, "/etc/ceph/ceph.client.admin.keyring", users.ADMIN))
+
+
 def files(site: Site, ceph: Topology, node: Node) -> tuple[NodeFile, ...]:
     """Everything that the layer writes on one node."""
-    def keyring(path: str, *entities: users.User, with_caps: bool = False) -> NodeFile:
-        text = "".join(user.keyring(site.secrets, with_caps=with_caps) for user in entities)
-        return NodeFile(path, text.encode(), 0o600, secret=True)
-
     text = config(site.cluster, ceph, node)
     made = [NodeFile(CONFIG, text.encode())]
     if node.name in ceph.servers:
         made += [*(script("ceph", path) for path in (SETUP, QUERY, KEYS)), *trees.files(ceph, node.name),
                  *library("db_volumes", "disk_content", "first_monitor", "osd_volumes")]
     if node.name in ceph.monitors:
-        made += [_drop_in("mon", text), _drop_in("mgr", text),
-                 keyring(BOOTSTRAP_KEYRING, users.ADMIN, with_caps=True),
-                 keyring("/etc/ceph/ceph.client.admin.keyring", users.ADMIN)]
+        made += [_drop_in("mon", text), _drop_in("mgr", text), *admin_keyrings(site)]
     if node.name in ceph.osds:
-        made += [_drop_in("osd", text), keyring("/etc/ceph/ceph.client.fournines.keyring", users.READER),
-                 keyring("/var/lib/ceph/bootstrap-osd/ceph.keyring", users.BOOTSTRAP_OSD)]
+        made += [_drop_in("osd", text),
+                 _keyring(site, "/etc/ceph/ceph.client.fournines.keyring", users.READER),
+                 _keyring(site, "/var/lib/ceph/bootstrap-osd/ceph.keyring", users.BOOTSTRAP_OSD)]
     return tuple(made)

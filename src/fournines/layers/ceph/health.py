@@ -114,14 +114,12 @@ class ClusterState:
     """False if the manager's modules have never run, and would start to move existing data."""
     classes: Mapping[str, list[str]] = field(default_factory=dict)
     """The hosts with OSDs of each device class."""
-    has_manager_key: bool = False
-    """The monitors know the key of this node's manager."""
-    has_strong_manager_key: bool = False
-    """That key does not have the type aes either."""
-    has_monitor_key: bool = False
-    """This node's monitor has the cluster's key in its keyring."""
-    weak_keys: tuple[str, ...] = ()
-    """The daemons whose key has the type aes."""
+    daemon_keys: tuple[str, ...] = ()
+    """A label for each: the daemon, ``weak`` for the type aes or else ``strong``, and a digest."""
+    manager_key: str = ""
+    """That of this node's manager. Empty if the monitors do not know the key in its keyring."""
+    monitor_key: str = ""
+    """The same for this node's monitor."""
     service_cipher: str = ""
     """That of the service tickets. Empty in a release that has only one."""
     muted: tuple[str, ...] = ()

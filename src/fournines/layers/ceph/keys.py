@@ -26,17 +26,32 @@ CLIENT_CHECKS = ("AUTH_INSECURE_CLIENT_KEY_TYPE", "AUTH_INSECURE_KEYS_ALLOWED",
 _OSD_CAPS = {"mgr": "allow profile osd", "mon": "allow profile osd", "osd": "allow *"}
 _TIMEOUT_S = 300.0
 
-MANAGER_HAS_KEY = Fact(CLUSTER, "has_manager_key")
-MANAGER_HAS_STRONG_KEY = Fact(CLUSTER, "has_strong_manager_key")
-MONITOR_HAS_KEY = Fact(CLUSTER, "has_monitor_key")
+MANAGER_HAS_KEY = Fact(CLUSTER, "manager_key", Test.NE, "")
+MONITOR_HAS_KEY = Fact(CLUSTER, "monitor_key", Test.NE, "")
 STRONG_TICKETS = Fact(CLUSTER, "service_cipher", desired=STRONG)
 CLIENTS_ACCEPTED = Either((All(tuple(Fact(CLUSTER, "muted", Test.HAS, code) for code in CLIENT_CHECKS)),
                            Fact(CLUSTER, "service_cipher", desired="")))
 
 
-def are_strong(*entities: str) -> Predicate:
-    """The monitors know none of these daemons by a key of the type aes."""
-    return All(tuple(Not(Fact(CLUSTER, "weak_keys", Test.HAS, entity)) for entity in entities))
+def weak(labels: Iterable[str]) -> list[str]:
+    """Those of ``ClusterState.daemon_keys`` that have the type aes."""
+    return [label for label in labels if label.split()[1] == "weak"]
+
+
+def of_kind(labels: Iterable[str], kind: str) -> dict[str, str]:
+    """Those of monitors, managers or OSDs, by the daemon's name or number."""
+    return {label.split()[0].removeprefix(f"{kind}."): label
+            for label in labels if label.startswith(f"{kind}.")}
+
+
+def are_gone(labels: Iterable[str]) -> Predicate:
+    """The monitors know none of these keys."""
+    return All(tuple(Not(Fact(CLUSTER, "daemon_keys", Test.HAS, label)) for label in labels))
+
+
+def manager_has_none_of(labels: Iterable[str]) -> Predicate:
+    """This node's manager has a key, and it is another."""
+    return All((MANAGER_HAS_KEY, *(Fact(CLUSTER, "manager_key", Test.NE, label) for label in labels)))
 
 
 def renewal(kind: str, node: str) -> tuple[str, ...]:

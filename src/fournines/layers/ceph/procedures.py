@@ -40,7 +40,7 @@ CREATE_UNIT = "fournines-ceph-osds.service"
 DEFAULT_RULE = "replicated_rule"
 START_S, COMMAND_S, FORMAT_S = 300.0, 120.0, 900.0
 RECOVERY_S = 900.0   # also the time that restarted OSDs get to catch up before the next node's turn
-_NO_QUORUM = "bring back a majority of the monitors, then run the command again"
+NO_QUORUM = "bring back a majority of the monitors, then run the command again"
 
 
 def _ceph(*words: str, stdin: str = "") -> Run:
@@ -115,7 +115,7 @@ def daemon_steps(ceph: Topology, keyring: str, has_users: Predicate) -> tuple[St
         Step(MANAGER_KEYS, On.EACH,
              {node: (Run(keys.renewal("mgr", node), timeout_s=START_S),) for node in ceph.monitors},
              "the monitors must know each manager", unless=keys.MANAGER_HAS_KEY,
-             only_if=Answers(health.CLUSTER), refusal=_NO_QUORUM,
+             only_if=Answers(health.CLUSTER), refusal=NO_QUORUM,
              until=Gate(keys.MANAGER_HAS_KEY, COMMAND_S), needs=(HOLD, restart_of("ceph", MONITORS))),
         Step(ENABLE_MANAGERS, On.EACH, {node: _start("mgr", node) for node in ceph.monitors},
              "one is active and the others stand by", unless=Answers(health.MANAGER), needs=(MANAGER_KEYS,)),
@@ -212,5 +212,5 @@ def on_a_monitor(ceph: Topology, name: str, why: str, done: Predicate, requests:
                  *needs: str) -> Step:
     """A step for any one monitor in the quorum."""
     return Step(name, On.FIRST, dict.fromkeys(ceph.monitors, requests), why, unless=done,
-                only_if=health.IN_QUORUM, refusal=_NO_QUORUM,
+                only_if=health.IN_QUORUM, refusal=NO_QUORUM,
                 until=Gate(done, COMMAND_S), needs=needs)

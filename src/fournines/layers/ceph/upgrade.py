@@ -6,7 +6,7 @@ release notes of Tentacle, and Ceph's "Upgrading and Rotating CephX Keys".
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 
 from fournines.blueprint.operation import Work, wait_for
@@ -92,44 +92,46 @@ def require_release(ceph: Topology) -> Work:
         procedures.accept_clients(ceph))))
 
 
-def monitor_and_manager_keys(ceph: Topology) -> Work:
-    """A monitor outside the quorum would miss the new key."""
-    is_strong = keys.are_strong("mon.")
+def monitor_and_manager_keys(ceph: Topology, former: Sequence[str]) -> Work:
+    """Replace those whose labels are in ``former``. A monitor outside the quorum would miss the new key."""
+    is_new = keys.are_gone(keys.of_kind(former, "mon").values())
     rotate = replace(procedures.on_a_monitor(
-        ceph, "ceph: replace the monitors' key", f"the new one has the type {keys.STRONG}", is_strong,
+        ceph, "ceph: replace the monitors' key", f"the new one has the type {keys.STRONG}", is_new,
         (Run(("ceph", "auth", "rotate", "mon.", f"--key-type={keys.STRONG}", "-o", "/dev/null"),
              timeout_s=COMMAND_S),)),
         only_if=OnEvery(ceph.monitors, health.IN_QUORUM), refusal=_OTHERS_BACK)
     work = Work((rotate,)).then(_restarts(
         ceph, MONITORS, "ceph: restart the monitors with their new key", "the other members keep serving",
-        {node: keys.renewal("mon", node) for node in ceph.monitors}, All((is_strong, keys.MONITOR_HAS_KEY))))
+        {node: keys.renewal("mon", node) for node in ceph.monitors}, All((is_new, keys.MONITOR_HAS_KEY))))
     return work.then(_restarts(
         ceph, MANAGERS, "ceph: replace the managers' keys", f"the new ones have the type {keys.STRONG}",
-        {node: keys.renewal("mgr", node) for node in ceph.monitors}, keys.MANAGER_HAS_STRONG_KEY))
+        {node: keys.renewal("mgr", node) for node in ceph.monitors},
+        keys.manager_has_none_of(keys.of_kind(former, "mgr").values())))
 
 
-def osd_keys(ceph: Topology, node: str, working: Sequence[str], weak: Sequence[str]) -> Work:
-    """Both are numbers of OSDs. The monitors get the keys last: until then, another run makes new ones, and
-    afterwards it only starts the OSDs."""
-    are_strong = keys.are_strong(*(f"osd.{number}" for number in weak))
-    done = FirstKnown(ceph.monitors, are_strong)
+def osd_keys(ceph: Topology, node: str, working: Sequence[str], former: Sequence[str]) -> Work:
+    """``working`` has the numbers of the node's OSDs. The monitors get the keys last: until then, another run
+    makes new ones, and afterwards it only starts the OSDs."""
+    due = {number: label for number, label in keys.of_kind(former, "osd").items() if number in working}
+    are_new = keys.are_gone(due.values())
+    done = FirstKnown(ceph.monitors, are_new)
     start = Step(f"ceph: start the OSDs of {node}", On.EACH,
                  {node: tuple(Unit("start", unit, START_S) for unit in _units(working))},
                  "they have their new keys", unless=All((done, health.OSDS_READY)),
                  until=Gate(health.OSDS_READY, RECOVERY_S, health.recovery(ceph.monitors)))
-    if not weak:
+    if not due:
         return Work((start,))
-    store, register = keys.for_osds(weak)
+    store, register = keys.for_osds(due)
     stop = Step(f"ceph: stop the OSDs of {node} and replace their keys", On.EACH,
-                {node: (Run(("systemctl", "stop", *_units(weak)), timeout_s=START_S), store)},
+                {node: (Run(("systemctl", "stop", *_units(due)), timeout_s=START_S), store)},
                 f"the new ones have the type {keys.STRONG}", unless=done,
                 only_if=All((Not(done), health.MAY_STOP_OSDS)), refusal=_OTHERS_BACK)
     admit = procedures.on_a_monitor(ceph, f"ceph: register the keys of the OSDs of {node}",
-                                    "the former ones are then refused", are_strong, (register,), stop.name)
+                                    "the former ones are then refused", are_new, (register,), stop.name)
     return may_stop(ceph, node, done).then(Work((stop, admit))).then(Work((start,)))
 
 
-def _units(numbers: Sequence[str]) -> list[str]:
+def _units(numbers: Iterable[str]) -> list[str]:
     return [f"ceph-osd@{number}.service" for number in numbers]
 
 

@@ -23,6 +23,11 @@ class User:
     """Its capabilities, by daemon type."""
 
     @property
+    def name(self) -> str:
+        """A client's name without ``client.``."""
+        return self.entity.removeprefix("client.")
+
+    @property
     def secret(self) -> SecretNeed:
         """Its key in the secret store."""
         return SecretNeed(f"ceph.{self.entity}", SecretKind.CEPH_KEY)

@@ -17,6 +17,7 @@ from fournines.layers.availability import HYPERVISORS, ModelService, Tier, Way
 from fournines.layers.compute import (
     artifacts,
     broker,
+    ceph_keys,
     encryption,
     hardware,
     health,
@@ -78,7 +79,7 @@ def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
         secrets=tuple(SecretNeed(name, SecretKind.PASSWORD)
                       for name in (migration.SECRET, *(each.secret for each in accounts))),
         hardware=tuple(Hardware(name, ("kvm",)) for name in _with_kvm(cluster)),
-        rbd_clients=tuple(each for each in clients if each.user in artifacts.ceph_users(cluster)))
+        rbd_clients=tuple(each for each in clients if each.user in ceph_keys.usual_users(cluster)))
 
 
 def _services(site: Site, steps: tuple[Step, ...]) -> tuple[Service, ...]:
@@ -113,7 +114,7 @@ def _contribute(site: Site) -> Contribution:
              *identity.steps(joining, site.release.command(*identity.PYTHON)),
              *remote_nodes.before_nova(site.cluster, joining))
     packages = sorted((*site.distribution.packages.hypervisor, *site.release.packages["compute"]))
-    consoles = plain_consoles.contribution(site, nodes)
+    consoles, keys = plain_consoles.contribution(site, nodes), ceph_keys.contribution(site, nodes)
     return Contribution(
         packages=dict.fromkeys(nodes, (*packages, *spec.console_packages(site.distro),
                                        *telemetry.packages(site.cluster),
@@ -121,10 +122,11 @@ def _contribute(site: Site) -> Contribution:
         files={node.name: (*artifacts.files(site, spec, node), *telemetry.files(site, node))
                for node in site.cluster.with_role(COMPUTE)},
         services=_services(site, steps),
-        checks=(*host_preparation.steps(site.cluster), *consoles.checks), steps=(*steps, *consoles.steps),
+        checks=(*host_preparation.steps(site.cluster), *consoles.checks),
+        steps=(*steps, *consoles.steps, *keys.steps),
         probes=(*health.probes(nodes), *encryption.probes(site, nodes), *identity.probes(joining),
                 *telemetry.probes(site.cluster, nodes), *host_preparation.probes(site.cluster),
-                *consoles.probes),
+                *consoles.probes, *keys.probes),
         invariants=(*health.invariants(site, nodes), *telemetry.invariants(site.cluster, nodes),
                     *host_preparation.invariants(site.cluster), spare_capacity.invariant(site.cluster, spec),
                     *consoles.invariants),

@@ -12,7 +12,15 @@ from fournines.cluster.specs.compute_hardware import pci_aliases
 from fournines.cluster.topology import Cluster, Node
 from fournines.distros import Patch
 from fournines.layers import backends, oslo, remote_nodes, tls
-from fournines.layers.compute import broker, encryption, hardware, host_memory, host_preparation, migration
+from fournines.layers.compute import (
+    broker,
+    ceph_keys,
+    encryption,
+    hardware,
+    host_memory,
+    host_preparation,
+    migration,
+)
 from fournines.layers.compute.health import LIBVIRT_UNIT as LIBVIRT_UNIT
 from fournines.layers.compute.health import METADATA_UNIT as METADATA_UNIT
 from fournines.layers.compute.health import NOVA_UNIT as NOVA_UNIT
@@ -21,10 +29,8 @@ from fournines.layers.layer import Site
 from fournines.layers.shipped_library import launcher, script
 
 NOVA_FILES = ("/etc/nova/nova-compute.conf", f"/etc/systemd/system/{NOVA_UNIT}",
-              "/usr/lib/fournines/libvirt_secret")
+              ceph_keys.SCRIPT)
 METADATA_FILES = ("/etc/neutron/neutron_ovn_metadata_agent.ini", f"/etc/systemd/system/{METADATA_UNIT}")
-CEPH_USERS = ("nova", "cinder")
-"""Nova's for instance disks, Cinder's for attached volumes."""
 
 _RESERVED_DISK_MB = 10 << 10   # for the system and the cache of images
 _DBUS_FILE = "/etc/dbus-1/system.d/fournines-libvirt.conf"
@@ -37,13 +43,6 @@ def files(site: Site, spec: ComputeSpec, node: Node) -> tuple[NodeFile, ...]:
     """Everything that the layer writes on one compute."""
     return (*_libvirt(site), *_nova(site, spec, node), *_metadata(site, node), *migration.files(site, node),
             *encryption.files(site, node))
-
-
-def ceph_users(cluster: Cluster) -> tuple[str, ...]:
-    """Those of ``CEPH_USERS`` that the computes need."""
-    if "ceph" not in cluster.layers:
-        return ()
-    return ("cinder",) if backends.has_local_disks(cluster) else CEPH_USERS
 
 
 def libvirt_files(site: Site) -> tuple[str, str]:
@@ -67,9 +66,8 @@ def _libvirt(site: Site) -> tuple[NodeFile, ...]:
 def _nova(site: Site, spec: ComputeSpec, node: Node) -> tuple[NodeFile, ...]:
     """It reads this one file. A compute must not have the database credentials of nova.conf."""
     config, unit, secret_script = NOVA_FILES
-    secrets = ["+" + systemd.command((secret_script, backends.libvirt_secret(site.cluster, user), user))
-               for user in dict.fromkeys(backends.ceph_user(site.cluster, each)
-                                         for each in ceph_users(site.cluster))]
+    secrets = ["+" + systemd.command(ceph_keys.defining(site.cluster, user))
+               for user in ceph_keys.users(site.cluster)]
     permitted = ["+" + systemd.command(remote_nodes.MAY_START_NOVA)] if site.cluster.remote_nodes else []
     pages = spec.hardware_of(node.name).huge_pages
     reserve = ["-+" + systemd.command(host_preparation.reserve_command(pages))] if pages else []

@@ -23,7 +23,7 @@ COMMAND = "/usr/lib/fournines/migration_command.py"
 _FOLDER = "/etc/fournines/nova-ssh"
 _CONFIG, _HOST_KEY = f"{_FOLDER}/sshd_config", f"{_FOLDER}/host_key"
 _AUTHORIZED = f"{_FOLDER}/authorized_keys"
-_USER_KEY, _KNOWN_HOSTS = f"{_FOLDER}/user_key", f"{_FOLDER}/known_hosts"
+USER_KEY, _KNOWN_HOSTS = f"{_FOLDER}/user_key", f"{_FOLDER}/known_hosts"
 _UNIT_FILE = f"/etc/systemd/system/{UNIT}"
 SERVER_FILES = (_CONFIG, _HOST_KEY, _UNIT_FILE)
 
@@ -43,13 +43,13 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     sources = ",".join(map(str, site.cluster.networks["management"].subnets))
     command = shlex.join((COMMAND, _instances_path(site, node)))
     return (
-        NodeFile(_USER_KEY, user_key, 0o600, "nova", "nova", secret=True),
+        NodeFile(USER_KEY, user_key, 0o600, "nova", "nova", secret=True),
         NodeFile(_HOST_KEY, host_key, 0o600, secret=True),
         script("compute", COMMAND),
         NodeFile(_AUTHORIZED, text(f'restrict,from="{sources}",command="{command}" {user_public}')),
         NodeFile(_KNOWN_HOSTS, text(f"nova {host_public}")),
         NodeFile("/etc/ssh/ssh_config.d/fournines-nova.conf", text(
-            "Match user nova", f"    Port {PORT}", f"    IdentityFile {_USER_KEY}", "    HostKeyAlias nova",
+            "Match user nova", f"    Port {PORT}", f"    IdentityFile {USER_KEY}", "    HostKeyAlias nova",
             f"    UserKnownHostsFile {_KNOWN_HOSTS}", "    StrictHostKeyChecking yes", "    BatchMode yes")),
         NodeFile(_CONFIG, text(
             f"ListenAddress {node.management}:{PORT}", f"HostKey {_HOST_KEY}", "AllowUsers nova",

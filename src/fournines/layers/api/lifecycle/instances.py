@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping
-from dataclasses import dataclass
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass, replace
 
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.operation import Work, wait_for
@@ -20,6 +20,8 @@ from fournines.layers.layer import Site
 
 HOST, UNMOVABLE = "api.compute", "api.unmovable instances"
 _TASKS_S, _MIGRATED_S = 1800.0, 4 * 3600.0   # for each instance. Nova itself aborts a migration that hangs
+_NO_ANSWER = "Nova's API does not answer; see fournines verify"
+_WHY_WAIT = "an instance that is being built or changed cannot be migrated"
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,7 +62,7 @@ def _step(site: Site, node: str, command: str, name: str, why: str, *, unless: P
     return Work((Step(f"compute: {name}", On.FIRST,
                       {each: (request,) for each, request in _requests(site, command, node).items()}, why,
                       unless=unless, only_if=Answers(HOST), until=until,
-                      refusal="Nova's API does not answer; see fournines verify"),))
+                      refusal=_NO_ANSWER),))
 
 
 def _has(site: Site, field: str, desired: object) -> Predicate:
@@ -75,15 +77,34 @@ def _is_hypervisor(site: Site, node: str) -> bool:
     return "compute" in site.cluster.layers and site.cluster.node(node).has(COMPUTE)
 
 
-def _all_can_move(site: Site, node: str) -> Work:
+def can_move(site: Site, node: str, only: Collection[str] = ()) -> Work:
+    """The requirement that the compute's instances, or those in ``only``, can migrate live."""
     def parse(reply: JsonValue) -> str:
         host = parse_host(reply)
-        return "; ".join(unmovable(site.cluster, node, host.needs, host.target_names))
+        if only and not host.targets:
+            return "no other compute is up and enabled"
+        needs = [(instance, need) for instance, need in host.needs if instance in only or not only]
+        return "; ".join(unmovable(site.cluster, node, needs, host.target_names))
 
-    can_move = Invariant(f"every instance of {node} can migrate live",
-                         FirstKnown(site.controllers, Fact(UNMOVABLE, desired="")),
-                         "stop or shelve those instances, or move them with openstack server migrate")
-    return Work(probes=(Probe(UNMOVABLE, _requests(site, "facts", node), parse),), requires=(can_move,))
+    probe = Probe(f"{UNMOVABLE} of {node}", _requests(site, "facts", node), parse)
+    holds = Invariant(f"every instance of {node} can migrate live",
+                      FirstKnown(site.controllers, Fact(probe.name, desired="")),
+                      "stop or shelve those instances, or move them with openstack server migrate")
+    return Work(probes=(probe,), requires=(holds,))
+
+
+def migrate(site: Site, node: str, ids: Collection[str], why: str) -> Work:
+    """Try to live-migrate these instances of a compute that stays in service. Some may not move."""
+    busy = Probe(f"api.busy instances of {node}", _requests(site, "facts", node),
+                 lambda reply: len(set(parse_host(reply).busy).intersection(ids)))
+    idle, left = FirstKnown(site.controllers, Fact(busy.name, desired=0)), Meter.counting(busy, "instances")
+    wait = wait_for(f"compute: wait for the tasks of the instances of {node}", node, idle, _TASKS_S,
+                    why=_WHY_WAIT, meter=left)
+    requests = {name: (replace(nova_host.sent(site, name, "migrate", node, *ids), check=False),)
+                for name in site.controllers}
+    move = Step(f"compute: live-migrate instances of {node}", On.FIRST, requests, why,
+                only_if=Answers(busy.name), refusal=_NO_ANSWER, until=Gate(idle, _MIGRATED_S, left))
+    return Work((wait,), (busy,)).then(Work((move,)))
 
 
 def drain(site: Site, node: str) -> Work:
@@ -96,12 +117,12 @@ def drain(site: Site, node: str) -> Work:
     room = Invariant(f"another compute can take the instances of {node}",
                      Either((empty, FirstKnown(site.controllers, Fact(HOST, "targets", Test.GE, 1)))),
                      "resume or enable another compute: openstack compute service list")
-    work = Work(probes=_probes(site, node), requires=(room,)) + _all_can_move(site, node)
+    work = Work(probes=_probes(site, node), requires=(room,)) + can_move(site, node)
     for part in (
         _step(site, node, "disable", "disable the compute service", "Nova schedules no instance to it",
               unless=_has(site, "enabled", False)),
         Work((wait_for("compute: wait for the instances' tasks", node, idle, _TASKS_S,
-                       why="an instance that is being built or changed cannot be migrated", meter=left),)),
+                       why=_WHY_WAIT, meter=left),)),
         _step(site, node, "migrate", "live-migrate the instances", "they keep running on other computes",
               unless=empty, until=Gate(idle, _MIGRATED_S, left)),
         _step(site, node, "migrate", "retry the migrations that failed",

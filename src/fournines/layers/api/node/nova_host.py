@@ -3,7 +3,7 @@
 
     facts NODE     print the state of its service and its instances, as JSON
     disable NODE   stop scheduling instances to it
-    migrate NODE   start a live migration of every running instance; Nova runs them in turn
+    migrate NODE [ID...]   start a live migration of these or all running instances; Nova runs them in turn
     enable NODE    undo disable
     hold NODE      disable it for a restart, unless it is the last one of its zone
     release NODE   undo hold; for an empty NODE, on all computes
@@ -19,7 +19,9 @@ import json
 import os
 import sys
 import time
+from collections.abc import Callable
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from urllib.parse import quote
 
@@ -99,11 +101,13 @@ class Host:
     def _update(self, body: Json) -> None:
         self._ask("PUT", f"/os-services/{self._service['id']}", body)
 
-    def migrate(self) -> None:
+    def migrate(self, *only: str) -> None:
         """One instance that Nova refuses does not keep the others here."""
         refusals = []
         ids = [server["id"] for server in self._servers()
                if _runs(server) and not server["OS-EXT-STS:task_state"]]
+        if only:
+            ids = [server for server in ids if server in only]
         if ids:
             self._refresh_ports(ids)
         for server in ids:
@@ -149,15 +153,16 @@ def _held(url: str, token: str) -> list[str]:
             if service["disabled_reason"] == HELD]
 
 
-def main(command: str, node: str) -> None:
+def main(command: str, node: str, *ids: str) -> None:
     """Run one command. A failure is one line on standard error."""
     given = json.loads(os.environ["NOVA_HOST"])
     try:
         token = cached_login(given["login"], TOKEN_CACHE)[0]
         for name in [node] if node else _held(given["url"], token):
             host = Host(given["url"], token, name)
-            commands = {"facts": host.facts, "disable": host.disable, "migrate": host.migrate,
-                        "enable": host.enable, "hold": host.hold, "release": host.release}
+            commands: dict[str, Callable[[], object]] = {
+                "facts": host.facts, "disable": host.disable, "migrate": partial(host.migrate, *ids),
+                "enable": host.enable, "hold": host.hold, "release": host.release}
             print(json.dumps(commands[command](), separators=(",", ":")))
     except (Refusal, OSError) as error:
         sys.exit(str(error))

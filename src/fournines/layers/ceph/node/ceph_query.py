@@ -103,16 +103,21 @@ def key_state(run: Command) -> dict[str, object]:
     users = run("auth ls")["auth_dump"]
     keys = {user["entity"]: user["key"] for user in (*users, *run("auth get", entity="mon."))}
 
-    def known(kind: str) -> list[str]:
+    def known(kind: str) -> str:
         text = "".join(path.read_text() for path in DATA.glob(f"{kind}/ceph-*/keyring"))
-        return [key for entity, key in keys.items() if f"[{entity}]" in text and key in text]
+        return next((_label(entity, key) for entity, key in keys.items()
+                     if f"[{entity}]" in text and key in text), "")
 
     return {"users": [_digest(user) for user in users if user["entity"].startswith("client.")],
-            "has_manager_key": bool(known("mgr")), "has_monitor_key": bool(known("mon")),
-            "has_strong_manager_key": any(_type_of(key) != AES for key in known("mgr")),
-            "weak_keys": [entity for entity, key in keys.items()
-                          if not entity.startswith("client.") and _type_of(key) == AES],
+            "manager_key": known("mgr"), "monitor_key": known("mon"),
+            "daemon_keys": [_label(entity, key) for entity, key in keys.items()
+                            if not entity.startswith("client.")],
             "service_cipher": run("mon dump").get("auth_service_cipher", {}).get("name", "")}
+
+
+def _label(entity: str, key: str) -> str:
+    strength = "weak" if _type_of(key) == AES else "strong"
+    return f"{entity} {strength} {hashlib.sha256(key.encode()).hexdigest()[:8]}"
 
 
 def _type_of(key: str) -> int:

@@ -18,9 +18,12 @@ def describe(domain: Any) -> dict[str, object]:
     """Nova gives a disk the ID of its volume as serial number."""
     xml, state = fromstring(domain.XMLDesc()), domain.state()[0]   # noqa: S314 - libvirt wrote it
     off = "suspended" if state == SHUT_OFF and domain.hasManagedSaveImage() else "stopped"
+    started = fromstring(domain.managedSaveGetXMLDesc()) if off == "suspended" else xml   # noqa: S314
     return {"uuid": domain.UUIDString(), "name": domain.name(), "title": xml.findtext(NOVA_NAME, ""),
             "state": {PAUSED: "paused", SHUT_OFF: off}.get(state, "active"),
             "uses_rbd": xml.find("devices/disk/source[@protocol='rbd']") is not None,
+            "run": domain.ID(),
+            "ceph_secrets": [each.get("uuid") for each in started.iterfind(".//secret[@type='ceph']")],
             "volumes": [serial.text for serial in xml.findall("devices/disk/serial") if serial.text]}
 
 

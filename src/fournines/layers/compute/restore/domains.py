@@ -25,6 +25,10 @@ class Domain:
     """The name that its owner chose."""
     hypervisor: str = ""
     uses_rbd: bool = False
+    run: int = -1
+    """libvirt's ID of the QEMU process, which changes with each start."""
+    ceph_secrets: frozenset[str] = frozenset()
+    """The UUIDs of libvirt's secrets for its disks."""
 
     @property
     def runs(self) -> bool:
@@ -41,4 +45,5 @@ def parse(host: str, output: str) -> tuple[Domain, ...]:
     """Parse the output of ``COMMAND``."""
     found = json.loads(output)
     return tuple(Domain(each["uuid"], host, each["state"], frozenset(each["volumes"]), each["name"],
-                        each["title"], found["hypervisor"], each["uses_rbd"]) for each in found["domains"])
+                        each["title"], found["hypervisor"], each["uses_rbd"], each["run"],
+                        frozenset(each["ceph_secrets"])) for each in found["domains"])

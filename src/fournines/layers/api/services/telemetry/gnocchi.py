@@ -44,9 +44,11 @@ _RULES = {"creator": _CREATOR, "admin_or_creator": "role:admin or rule:creator",
 
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
-    """Its configuration, uWSGI settings and units."""
+    """Its configuration, uWSGI settings and units. It stays connected to Ceph, so a new key restarts it."""
+    key = backends.ceph_key_digest(site.secrets, backends.ceph_user(site.cluster, CEPH_USER.user))
+    config = f"{ini.emit(_config(site))}\n# Digest of the Ceph key: {key}\n"
     return (
-        NodeFile(CONFIG, ini.emit(_config(site)).encode(), 0o640, "root", "gnocchi", secret=True),
+        NodeFile(CONFIG, config.encode(), 0o640, "root", "gnocchi", secret=True),
         NodeFile(UWSGI, uwsgi.emit(site, node, GNOCCHI_WSGI)),
         NodeFile(PASTE, ini.emit(_pipeline(site)).encode()),
         script("api", f"{FILTERS}/gnocchi_read_only.py", 0o644),

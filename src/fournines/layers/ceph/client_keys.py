@@ -1,0 +1,50 @@
+"""The steps on the monitors for a rotation of clients' keys. An apply imports all but the administrator's."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+
+from fournines.blueprint.operation import Work
+from fournines.blueprint.requests import Run, WriteFile
+from fournines.blueprint.steps import On, Step
+from fournines.layers.ceph import artifacts, health, procedures
+from fournines.layers.ceph.procedures import COMMAND_S
+from fournines.layers.ceph.topology import Topology
+from fournines.layers.ceph.users import ADMIN, User
+from fournines.layers.layer import Site
+
+# $1 has the new key, and stdin the former one. Another node or an interrupted run may have made the change.
+_SWITCH = """
+former=$(mktemp -p /run) || exit
+trap 'rm "$former"' EXIT
+cat >"$former"
+ceph --keyring "$former" auth import -i "$1" || ceph --keyring "$1" fsid
+"""
+
+
+def switch_administrator(site: Site, ceph: Topology, former_key: str) -> Work:
+    """The keyring of the node's tools follows at once. It has no precondition, because the probes may be
+    locked out."""
+    with_caps, of_tools = (WriteFile(file.path, file.content, file.mode)
+                           for file in artifacts.admin_keyrings(site))
+    switch = Run(("sh", "-c", _SWITCH, "sh", with_caps.path), timeout_s=COMMAND_S,
+                 stdin=ADMIN.keyring({ADMIN.secret.name: former_key}))
+    return Work((Step("ceph: switch to the administrator's new key", On.EACH,
+                      dict.fromkeys(ceph.monitors, (with_caps, switch, of_tools)),
+                      "the change needs the former key"),))
+
+
+def create(ceph: Topology, users: Sequence[User], secrets: Mapping[str, str]) -> Work:
+    """Add users that the cluster file does not have."""
+    keyring = "".join(user.keyring(secrets, with_caps=True) for user in users)
+    return Work((procedures.on_a_monitor(
+        ceph, "ceph: create the interim users", "instances use them while their own users' keys change",
+        health.HasUsers(tuple(user.digest(secrets) for user in users)),
+        (Run(("ceph", "auth", "import", "-i", "-"), stdin=keyring, timeout_s=COMMAND_S),)),))
+
+
+def remove(ceph: Topology, users: Sequence[User]) -> Work:
+    """Undo ``create``. Ceph accepts the removal of a user that does not exist."""
+    requests = tuple(Run(("ceph", "auth", "rm", user.entity), timeout_s=COMMAND_S) for user in users)
+    return Work((Step("ceph: remove the interim users", On.FIRST, dict.fromkeys(ceph.monitors, requests),
+                      "no instance uses them", only_if=health.IN_QUORUM, refusal=procedures.NO_QUORUM),))
