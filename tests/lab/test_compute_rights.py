@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
 from fournines.api.context import open_cluster
@@ -9,6 +11,7 @@ from fournines.engine.compile import exchange
 from fournines.lab.process import Finished
 from fournines.layers import LAYERS, backends, tls
 from lab.compute_rights import CHASSIS, CONTROLLER, OTHER_COMPUTE, PLACES, QEMU, attempt, client, identities
+from lab.conftest import on
 from lab.controlplane import ControlPlane
 from lab.instance_checks import assert_migrates_live_and_has_a_console, assert_resizes_onto_another_compute
 
@@ -37,10 +40,14 @@ def test_a_compute_has_no_password_of_the_database_or_of_a_service_s_broker_acco
     assert {names[each] for each in found} - {"compute.ceilometer.broker"} == {"compute.nova.broker"}
 
 
-def test_its_broker_account_reads_no_other_service_s_queue(plane: ControlPlane) -> None:
+def test_its_broker_account_reaches_no_other_service_s_queue(plane: ControlPlane) -> None:
     queues = ["cinder-volume", "cinder-scheduler", "cinder-backup", "conductor", "scheduler", "compute.none"]
     settings = attempt(plane, "cat", "/etc/nova/nova-compute.conf").output
     assert client(plane, "cmp1", "broker_answers", settings, queues) == [403] * 5 + [404]
+    other_host = re.sub(r"(?m)^transport_url = .*", r"\g<0>services", settings)
+    assert client(plane, "cmp1", "broker_answers", other_host, ["compute.none"]) == [530]
+    listing = ("rabbitmqctl", "--quiet", "list_queues", "--vhost=services", "name", "consumers")
+    assert "cinder-scheduler\t3" in on(plane.lab, "ctl1", *listing)
 
 
 def test_it_changes_only_its_own_chassis(plane: ControlPlane) -> None:

@@ -43,6 +43,7 @@ def test_apply_and_upgrade_lose_no_write(plane):
     if "external_clients" not in plane.file.read_text():
         assert "external_clients" in plane.run("apply", plane.file, "--yes").err
         plane.change("firewall: {", "firewall: {external_clients: [], ")
+        plane.change("messaging: {}", "messaging: {rpc_virtual_host: services}")
         keep_as_it_is(plane.file)
 
     with writing_instance(plane):

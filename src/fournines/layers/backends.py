@@ -15,6 +15,8 @@ ETCD_PORT = 2379
 NORTHBOUND_PORT, SOUTHBOUND_PORT = 6641, 6642
 OVSDB_LOCAL_PORT, OVN_RELAY_PORT = 6640, 16652
 BROKER_PORT, BROKER_TLS_PORT = 5672, 5671
+VIRTUAL_HOST = "/"
+"""RabbitMQ's for Nova and for all notifications."""
 CACHE_PORT, CACHE_TLS_PORT = 11211, 11212
 CACHE_TUNNEL = "127.0.0.2"
 """Where a controller's HAProxy takes plain memcached connections, which it sends to the VIP over TLS."""

@@ -62,16 +62,31 @@ def password_options(site: Site, user: str, secret: str) -> Section:
     return {"username": current.user, "password": current.password}
 
 
+def rpc_virtual_host(cluster: Cluster, account: BrokerAccount) -> str:
+    """A reply needs the right to publish to the default exchange, which delivers to any queue of its virtual
+    host. So only the services that run on computes share theirs with them."""
+    is_on_computes = account.user in ("nova", COMPUTE_USER, "ceilometer", COMPUTE_AGENT_USER)
+    return backends.VIRTUAL_HOST if is_on_computes else cluster.specs.messaging.rpc_virtual_host
+
+
+def _brokers(cluster: Cluster) -> list[str]:
+    one = one_address(cluster, "messaging")
+    return [one] if one else _several_brokers(cluster)
+
+
+def transport_url(site: Site, account: BrokerAccount, virtual_host: str) -> str:
+    """It names every broker."""
+    login, port = url_login(site, account.user, account.secret), backends.broker_port(site.cluster)
+    brokers = ",".join(f"{login}@{address}:{port}" for address in _brokers(site.cluster))
+    return f"rabbit://{brokers}/{virtual_host.removeprefix('/')}"
+
+
 def messaging(site: Site, account: BrokerAccount) -> Mapping[str, Section]:
     """The broker's URL, queue types and timeouts."""
-    timers = site.timers
-    login = url_login(site, account.user, account.secret)
-    one = one_address(site.cluster, "messaging")
-    addresses = [one] if one else _several_brokers(site.cluster)
-    brokers = ",".join(f"{login}@{address}:{backends.broker_port(site.cluster)}" for address in addresses)
+    timers, one, addresses = site.timers, one_address(site.cluster, "messaging"), _brokers(site.cluster)
     return {
         "DEFAULT": {
-            "transport_url": f"rabbit://{brokers}/",
+            "transport_url": transport_url(site, account, rpc_virtual_host(site.cluster, account)),
             "rpc_response_timeout": round(timers.seconds("oslo.messaging.rpc_response_timeout")),
         },
         "oslo_messaging_rabbit": {

@@ -97,7 +97,7 @@ def test_only_requested_accounts_exist(site: Site) -> None:
 
 def test_the_drills_may_touch_their_own_virtual_host_only(site: Site) -> None:
     rights = {(permission.user, permission.vhost) for permission in definitions_of(site).permissions}
-    assert rights == {("glance", accounts.VHOST), ("drills", accounts.DRILL_VHOST)}
+    assert rights == {("glance", "/"), ("drills", accounts.DRILL_VHOST)}
 
 
 def test_passwords_are_stored_only_as_hashes(site: Site) -> None:

@@ -164,6 +164,7 @@ class Messaging:
     volume: str = ""
     memory_limit_mb: int = 0
     metrics: bool = False
+    rpc_virtual_host: str = "/"
 
 
 @dataclass(frozen=True, slots=True)

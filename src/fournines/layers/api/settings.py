@@ -229,7 +229,10 @@ def messaging(site: Site, account: BrokerAccount) -> Mapping[str, Section]:
     """The sections for the broker and for notifications."""
     if "messaging" not in site.cluster.layers:
         return {}
-    return {**oslo.messaging(site, account), "oslo_messaging_notifications": oslo.notifications(site.cluster)}
+    notifications = dict(oslo.notifications(site.cluster))
+    if oslo.rpc_virtual_host(site.cluster, account) != backends.VIRTUAL_HOST:
+        notifications["transport_url"] = oslo.transport_url(site, account, backends.VIRTUAL_HOST)
+    return {**oslo.messaging(site, account), "oslo_messaging_notifications": notifications}
 
 
 def cache(site: Site) -> Section:

@@ -10,11 +10,14 @@ from fournines.blueprint.requests import Run
 from fournines.blueprint.steps import Gate, On, Step
 from fournines.layers.layer import Site
 from fournines.layers.messaging import accounts, health
-from fournines.layers.messaging.artifacts import DEFINITIONS
+from fournines.layers.messaging.artifacts import DATADIR, DEFINITIONS
 
 IMPORT, RETIRE = "messaging: import the accounts", "messaging: delete the old accounts"
 _TOOL_S = 60.0
 _NOT_READY = "no broker is ready: see fournines status, then run the command again"
+# On every broker, for a new virtual host: see artifacts.WRITTEN.
+_SYNC = Run(("rabbitmqctl", "eval", f'rpc:multicall(os, cmd, ["sync --file-system {DATADIR}"], 30000).'),
+            timeout_s=_TOOL_S)
 
 
 def steps(site: Site, started: tuple[str, ...]) -> tuple[Step, ...]:
@@ -23,7 +26,7 @@ def steps(site: Site, started: tuple[str, ...]) -> tuple[Step, ...]:
         Fact(health.BROKER, f"accounts.{user.name}", desired=_digest(user.password_hash))
         for user in accounts.site_definitions(site).users])
     load = Run(("rabbitmqctl", "import_definitions", DEFINITIONS), timeout_s=_TOOL_S)
-    return (Step(IMPORT, On.FIRST, dict.fromkeys(site.controllers, (load,)),
+    return (Step(IMPORT, On.FIRST, dict.fromkeys(site.controllers, (load, _SYNC)),
                  why="a running broker takes new accounts and passwords without a restart",
                  unless=imported, only_if=health.SERVES, refusal=_NOT_READY, until=Gate(imported, _TOOL_S),
                  needs=started), *_retire(site))

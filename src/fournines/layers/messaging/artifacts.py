@@ -83,7 +83,8 @@ def definitions(site: Site, queue_type: str = "quorum") -> bytes:
     """The accounts and policies that a broker loads at its start."""
     found = site_definitions(site, queue_type)
     if any(each.user == "heat" for each in site.exchange.broker_accounts):
-        found = replace(found, policies=(*found.policies, HEAT_QUEUES))
+        policy = replace(HEAT_QUEUES, vhost=site.cluster.specs.messaging.rpc_virtual_host)
+        found = replace(found, policies=(*found.policies, policy))
     return rabbitmq.emit_definitions(found).encode()
 
 

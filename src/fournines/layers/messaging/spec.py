@@ -6,9 +6,12 @@ from dataclasses import dataclass
 from typing import Annotated, Literal
 
 from fournines.cluster.changes.impact import HOLDS_DATA, NEEDED, Harmless, disruptive
+from fournines.cluster.defaults import Default, has_layer
 from fournines.cluster.notation import Wrong
 
 _VIP = disruptive("the services cannot use the broker until they have restarted")
+_MOVE = ("until Cinder and the optional services have restarted on all controllers, their requests can fail, "
+         "and their work in progress can get stuck")
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,9 +28,14 @@ class MessagingSpec:
     disk_reserve_mb: publishers are blocked while the broker's disk has less free space than this.
     schedulers: the number of Erlang scheduler threads; 0 is one per CPU.
     metrics: for active-active, serve Prometheus metrics on port 15692 of each management address.
+    rpc_virtual_host: that of all services' calls, except Nova's. Computes can send to every queue in /, where
+    Nova and the notifications are. The default in a cloud with computes is services.
     """
 
     CHANGES = NEEDED
+    DEFAULTS = (Default(("layers", "messaging", "rpc_virtual_host"),
+                        lambda data: "services" if has_layer(data, "messaging", "compute") else None,
+                        _MOVE, former="/"),)
 
     pattern: Annotated[Literal["active-active", "active-passive"], HOLDS_DATA] = "active-active"
     volume: Annotated[str, HOLDS_DATA] = "rabbitmq"
@@ -37,6 +45,7 @@ class MessagingSpec:
     disk_reserve_mb: Harmless[int] = 1000
     schedulers: Harmless[int] = 0
     metrics: Harmless[bool] = False
+    rpc_virtual_host: Annotated[Literal["/", "services"], disruptive(_MOVE)] = "/"
 
     def __post_init__(self) -> None:
         if not 0 < self.memory_share <= 0.8:
