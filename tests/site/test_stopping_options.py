@@ -25,6 +25,7 @@ def warnings(site, *arguments):
     ("compute: {cpu_dedicated_set: '2-9,^3', cpu_shared_set: 3-4}", "also has CPU 4"),
     ("compute: {cpu_shared_set: 0-3}, DEFAULT: {reserved_host_cpus: 2}", "together with"),
     ("libvirt: {volume_enforce_multipath: true}", "without volume_use_multipath"),
+    ("libvirt: {remote_filesystem_transport: rsync}", "makes every resize fail"),
     ("filter_scheduler: {enabled_filters: 'ComputeFilter, RamFilter'}", "Placement now checks"),
     ("filter_scheduler: {enabled_filters: [NumaTopologyFilter]}", "did you mean NUMATopologyFilter?"),
     ("""pci: {alias: "{'name': 'a'}"}""", "is not JSON"),

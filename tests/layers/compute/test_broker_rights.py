@@ -52,3 +52,12 @@ def test_the_operator_s_topics_are_granted_and_imported(usual: dict, tmp_path: P
     found = definitions(tmp_path, "config: {nova: {oslo_messaging_notifications: {topics: [billing]}}}\n")
     assert rights(found, "nova-compute", "billing.info") == SENDS
     assert [user["name"] for user in found["users"] if user not in usual["users"]] == ["nova-compute"]
+
+
+def test_only_nova_and_the_notifications_share_the_computes_virtual_host(usual: dict, tmp_path: Path) -> None:
+    files = load(cluster_file(tmp_path, None)).blueprint_with_placeholders().files["ctl1"]
+    hosts = {item.path: re.findall(rb"(?m)^transport_url = .*/(.*)", item.content) for item in files}
+    assert hosts["/etc/nova/nova.conf"] == [b""]
+    assert hosts["/etc/cinder/cinder.conf"] == [b"services", b""]
+    admitted = {each["user"] for each in usual["permissions"] if each["vhost"] == "services"}
+    assert admitted == {"keystone", "glance", "neutron", "cinder"}

@@ -15,6 +15,7 @@ _Key = tuple[str, str]
 _TRUE, _FALSE = ("true", "1", "on", "yes"), ("false", "0", "off", "no")
 _CPU_MODE, _CPU_MODELS = ("libvirt", "cpu_mode"), ("libvirt", "cpu_models")
 _DEDICATED, _SHARED = ("compute", "cpu_dedicated_set"), ("compute", "cpu_shared_set")
+_TRANSPORT = ("libvirt", "remote_filesystem_transport")
 _FILTERS = ("filter_scheduler", "enabled_filters")
 _NEEDED_FILTERS = {_DEDICATED: "NUMATopologyFilter", ("DEFAULT", "reserved_huge_pages"): "NUMATopologyFilter",
                    ("pci", "device_spec"): "PciPassthroughFilter", ("pci", "alias"): "PciPassthroughFilter"}
@@ -46,10 +47,13 @@ def _by_node(cluster: Cluster, nodes: tuple[Node, ...]) -> list[_Nova]:
 
 
 def combination_errors(cluster: Cluster) -> list[Problem]:
-    """The options with which nova-compute does not start. Source: nova/virt/libvirt/driver.py."""
+    """The options with which nova-compute does not start or work. Source: nova/virt/libvirt/driver.py."""
     problems: dict[Problem, None] = {}
     for nova in _by_node(cluster, cluster.with_role(COMPUTE)):
         problems |= dict.fromkeys(_stopping(nova))
+        if nova.text(_TRANSPORT) == "rsync":
+            problems[Problem(nova.paths[_TRANSPORT], f"{nova.options[_TRANSPORT]} makes every resize fail, "
+                             "because the migration key cannot run rsync", "remove it")] = None
     for nova in _by_node(cluster, cluster.controllers):
         for name in scheduler_filters(cluster) if nova.text(_FILTERS) else ():
             if name not in listed(nova.options[_FILTERS]):
