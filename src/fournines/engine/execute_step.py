@@ -338,7 +338,10 @@ def _pieces(send: SendFile) -> Iterator[WriteFile]:
 
 
 def _batches(requests: Sequence[Request]) -> Iterator[list[Request]]:
-    """Group files and directories up to a size, as a partly written group is harmless. Others go alone."""
+    """Group files and directories up to a size, as a partly written group is harmless. Others go alone.
+
+    A private file ends its group. A node goes on after a failed request, and the next write may replace the
+    only other copy of a key that moves within a key repository."""
     batch: list[Request] = []
     size = 0
     for request in requests:
@@ -354,5 +357,8 @@ def _batches(requests: Sequence[Request]) -> Iterator[list[Request]]:
             batch, size = [], 0
         batch.append(request)
         size += weight
+        if isinstance(request, WriteFile) and request.mode == 0o600:
+            yield batch
+            batch, size = [], 0
     if batch:
         yield batch
