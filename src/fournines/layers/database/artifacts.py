@@ -49,8 +49,7 @@ def files(site: Site, spec: DatabaseSpec, node: Node) -> tuple[NodeFile, ...]:
     """Everything that the layer writes on one controller."""
     return (
         NodeFile(server_file(site.distribution.layout), ini.emit(server(site, spec, node)).encode()),
-        NodeFile(sst_file(site.distribution.layout), ini.emit(state_transfer(site)).encode(), mode=0o640,
-                 group="mysql", secret=True),
+        state_transfer_file(site),
         NodeFile(SETTINGS_FILE, (json.dumps(settings(site, spec, node), indent=1) + "\n").encode()),
         NodeFile(ACCOUNTS_SETTINGS,
                  (json.dumps(accounts_settings(site.distribution.layout), indent=1) + "\n").encode()),
@@ -123,8 +122,19 @@ def provider_options(site: Site, spec: DatabaseSpec, node: Node) -> str:
 
 
 def state_transfer(site: Site) -> ini.Document:
-    """The login that mariabackup uses on a donor; only root and mysql may read it."""
-    return ini.my_cnf({"mysqld": {"wsrep_sst_auth": f"{SST_ACCOUNT}:{site.secret(SST_SECRET)}"}})
+    """The options of state transfers."""
+    return ini.my_cnf({"mysqld": {"wsrep_sst_auth": sst_auth(site)}})
+
+
+def sst_auth(site: Site) -> str:
+    """The login that mariabackup uses on a donor."""
+    return f"{SST_ACCOUNT}:{site.secret(SST_SECRET)}"
+
+
+def state_transfer_file(site: Site) -> NodeFile:
+    """Only root and mysql may read it."""
+    return NodeFile(sst_file(site.distribution.layout), ini.emit(state_transfer(site)).encode(), mode=0o640,
+                    group="mysql", secret=True)
 
 
 def settings(site: Site, spec: DatabaseSpec, node: Node) -> dict[str, object]:
