@@ -116,14 +116,17 @@ class Opened:
 
     def secrets(self, store: SecretStore) -> Mapping[str, str]:
         """The values of all secrets that the layers need, by name. Missing ones are generated and stored."""
+        from fournines.cluster.fernet import former_of
+        from fournines.cluster.needs import SecretKind
         from fournines.cluster.secrets import given_by, given_by_files
 
         needs = self._exchange().secrets
         values = store.ensure(needs, {**given_by(os.environ, needs), **self._given_by_lab(needs),
                                       **given_by_files(self.file.resolve().parent, needs)})
-        state = store.get(rotation.SECRET)
-        return {**values, **({} if state is None else {rotation.SECRET: state}),
-                **self._for_scheduled_backups(store, needs)}
+        of_rotations = (rotation.SECRET, *(former_of(need.name) for need in needs
+                                           if need.kind is SecretKind.FERNET_KEYS))
+        states = {name: state for name in of_rotations if (state := store.get(name)) is not None}
+        return {**values, **states, **self._for_scheduled_backups(store, needs)}
 
     @property
     def secrets_place(self) -> Path:

@@ -11,10 +11,16 @@ from __future__ import annotations
 import base64
 import binascii
 import json
+from collections.abc import Collection, Iterable
 from dataclasses import dataclass, field
 from typing import Self
 
 LEAST_ACTIVE_KEYS = 3   # staged, primary and previous primary: with fewer, a rotation invalidates tokens
+
+
+def former_of(name: str) -> str:
+    """The secret that exists while all keys of the secret ``name`` are being replaced, and lists those."""
+    return f"{name}.former"
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,6 +44,23 @@ class FernetKeys:
     def primary(self) -> str:
         """The key that encrypts new tokens."""
         return self.keys[-1]
+
+    @property
+    def capacity(self) -> int:
+        """The ``max_active_keys`` with which a rotation drops at most one key, and leaves no file unused."""
+        return max(LEAST_ACTIVE_KEYS, len(self.keys))
+
+    def rotations_to_drop(self, unwanted: Collection[str]) -> int:
+        """How many rotations at ``capacity`` it takes until none of these keys is left."""
+        oldest_first = (*self.keys[1:], self.staged)
+        places = [place for place, key in enumerate(oldest_first, start=1) if key in unwanted]
+        free_places = self.capacity - len(self.keys)
+        return max(places) + free_places if places else 0
+
+    def with_secondary(self, others: Iterable[str]) -> FernetKeys:
+        """With those of ``others`` that are missing, as the oldest keys."""
+        missing = [key for key in others if key not in self.keys]
+        return FernetKeys((self.staged, *missing, *self.keys[1:]))
 
     def rotated(self, new_key: str, max_active_keys: int = LEAST_ACTIVE_KEYS) -> FernetKeys:
         """Promote the staged key, stage ``new_key``, and drop the oldest beyond ``max_active_keys``."""

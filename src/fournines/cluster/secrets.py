@@ -16,7 +16,7 @@ import secrets
 import string
 import struct
 import time
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from pathlib import Path
@@ -98,13 +98,14 @@ def _ceph_key() -> str:
     return base64.b64encode(header + secrets.token_bytes(16)).decode()
 
 
-def _fernet_key() -> str:
+def fernet_key() -> str:
+    """One new key."""
     return base64.urlsafe_b64encode(secrets.token_bytes(32)).decode()
 
 
 def _fernet_keys() -> str:
     """A staged and a primary key, as ``keystone-manage fernet_setup`` leaves them."""
-    return FernetKeys((_fernet_key(), _fernet_key())).as_json()
+    return FernetKeys((fernet_key(), fernet_key())).as_json()
 
 
 _MAKE: Mapping[SecretKind, Callable[[], str]] = {
@@ -207,10 +208,12 @@ class SecretStore:
         """The value of a stored secret, or None. Creates nothing."""
         return self._held[name][1] if name in self._held else None
 
-    def put(self, values: Held) -> None:
-        """Store these secrets in one write, in place of any of the same name. Raises ``SecretsError``."""
+    def put(self, values: Held, remove: Collection[str] = ()) -> None:
+        """Store these secrets in place of any of the same name, and delete those in ``remove``, in one write.
+        Raises ``SecretsError``."""
         with _locked(self._path):
-            self._store({**self._stored(), **values})
+            kept = {name: entry for name, entry in self._stored().items() if name not in remove}
+            self._store({**kept, **values})
 
     def rotate_fernet_keys(self, name: str, max_active_keys: int = LEAST_ACTIVE_KEYS) -> None:
         """Make the staged key of ``name`` primary and stage a new one. Raises ``SecretsError``."""
@@ -220,7 +223,7 @@ class SecretStore:
             if kind is not SecretKind.FERNET_KEYS:
                 raise SecretsError(f"there are no Fernet keys called {name} in {self._path}",
                                    hint="apply the cluster first, which creates them")
-            rotated = FernetKeys.from_json(value).rotated(_fernet_key(), max_active_keys)
+            rotated = FernetKeys.from_json(value).rotated(fernet_key(), max_active_keys)
             self._store({**held, name: (kind, rotated.as_json())})
 
     def renew_certificates(self, needs: Iterable[SecretNeed], cas: Mapping[str, str] | None = None) -> int:

@@ -6,8 +6,11 @@ from dataclasses import replace
 import pytest
 
 from fournines.blueprint.snapshot import Unreadable
+from fournines.cluster.fernet import FernetKeys, former_of
 from fournines.layers.api import credential_keys, settings, upload_room
 from fournines.layers.api.services import glance, keystone
+
+from .sites import with_secret
 
 
 def observed(probe, paths):
@@ -29,6 +32,17 @@ def test_only_a_credential_key_that_would_be_lost_is_found(site, tmp_path):
     assert found() == "nothing"
     (tmp_path / "1").write_text("of another Keystone")
     assert found() == str(tmp_path / "1")
+
+
+def test_a_credential_key_that_a_rotation_replaces_is_not_foreign(site, tmp_path):
+    former = FernetKeys(("M" * 43 + "=", "Q" * 43 + "="))
+    rotating = with_secret(site, former_of(keystone.CREDENTIAL_SECRET), former.as_json())
+    paths = {keystone.CREDENTIAL_KEYS: tmp_path}
+    (tmp_path / "1").write_text(former.primary)
+    assert observed(credential_keys.probe(rotating), paths) == "nothing"
+    assert observed(credential_keys.probe(site), paths) == str(tmp_path / "1")
+    (tmp_path / "0").write_text("of another Keystone")
+    assert observed(credential_keys.probe(rotating), paths) == str(tmp_path / "0")
 
 
 def test_max_image_gib_limits_glance_and_is_compared_with_the_free_space(site, tmp_path):

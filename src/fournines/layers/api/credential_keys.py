@@ -12,6 +12,7 @@ from fournines.blueprint.preconditions import no_entry, precondition
 from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.steps import Step
+from fournines.cluster.fernet import FernetKeys, former_of
 from fournines.layers.api.services import keystone
 from fournines.layers.layer import Site
 
@@ -25,8 +26,10 @@ def probe(site: Site) -> Probe:
     """The path of a file that would be replaced and holds a key that is not in the secret store."""
     ours = [item for item in keystone.keys(site) if item.path.startswith(f"{keystone.CREDENTIAL_KEYS}/")]
     request = Run(("sh", "-c", _DIGESTS, "sh", *sorted(item.path for item in ours)))
-    return Probe(FOREIGN, dict.fromkeys(site.controllers, request),
-                 partial(_first_foreign, frozenset(digest(item.content) for item in ours)))
+    known = {digest(item.content) for item in ours}
+    if former := site.secrets.get(former_of(keystone.CREDENTIAL_SECRET)):   # a rotation is replacing them
+        known.update(digest(key.encode()) for key in FernetKeys.from_json(former).keys)
+    return Probe(FOREIGN, dict.fromkeys(site.controllers, request), partial(_first_foreign, frozenset(known)))
 
 
 def check(site: Site) -> Step:

@@ -19,10 +19,10 @@ STRAY = "api.stray fernet key"
 KEPT_IN = "/var/lib/fournines/stray-fernet-keys"
 
 
-def find_tests(site: Site) -> tuple[str, ...]:
+def find_tests(site: Site, repository: str = keystone.FERNET_KEYS) -> tuple[str, ...]:
     """Tests for find(1). Keystone ignores files whose name is not a number."""
     ours = (item.path.rpartition("/")[2] for item in keystone.keys(site)
-            if item.path.startswith(f"{keystone.FERNET_KEYS}/"))
+            if item.path.startswith(f"{repository}/"))
     return ("-maxdepth", "1", "!", "-name", "*[!0-9]*",
             *(word for name in sorted(ours) for word in ("!", "-name", name)))
 
