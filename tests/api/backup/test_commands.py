@@ -12,11 +12,14 @@ import pytest
 
 from cli.test_apply import CLUSTER, run
 from cli.test_apply import file as file
+from fournines import api
 from fournines.api.operations.backup.archive import read_archive
 from fournines.api.operations.backup.progress import RECORD
 from fournines.blueprint.contribution import Exchange, SecretKind, SecretNeed
 from fournines.blueprint.datasets import Dataset, pipeline
 from fournines.blueprint.requests import Failed, Run
+from fournines.cluster.fernet import FernetKeys
+from fournines.layers.api.data_keys import DATA_KEYS
 from fournines.layers.node import archive_writer
 from fournines.layers.node.archive_writer import ArchiveWriter
 from fournines.nodes.fake import FakeFile
@@ -223,6 +226,36 @@ def test_data_that_only_the_running_service_sees_are_not_overwritten(lost, capsy
         assert run("restore", "a", "--yes") == 1
         assert "already has data" in capsys.readouterr().err
     assert not lost["loads"].exists()
+
+
+def test_a_restore_brings_back_the_data_keys_that_were_rotated_since(scene, monkeypatch, capsys):
+    needs = (*NEEDS, *(SecretNeed(each.secret, SecretKind.FERNET_KEYS) for each in DATA_KEYS.values()))
+    layer = replace(STORE, datasets=scene.datasets, exchange=lambda *_: Exchange(secrets=needs))
+    monkeypatch.setattr("fournines.layers.LAYERS", (layer, FRONT))
+    assert run("apply") == run("backup", "-o", "a") == 0
+    opened = api.load(Path("cluster.yaml"))
+
+    def stored() -> list[FernetKeys]:
+        return [FernetKeys.from_json(opened.store().get(each.secret)) for each in DATA_KEYS.values()]
+
+    archived = stored()
+    for each in DATA_KEYS.values():
+        for _ in range(3):
+            opened.store().rotate_fernet_keys(each.secret)
+    rotated = stored()
+    scene.has_data = ("ctl1",)
+    assert run("restore", "a", "--yes") == 1
+    scene.has_data = ()
+    scene.reinstall()
+    assert run("restore", "a", "--dry-run") == 2
+    assert stored() == rotated
+
+    assert run("restore", "a", "--yes") == 0
+
+    assert "run fournines rotate data-keys" in capsys.readouterr().err
+    for old, new, now in zip(archived, rotated, stored(), strict=True):
+        assert set(now.keys) == {*old.keys, *new.keys}
+        assert (now.staged, now.primary) == (new.staged, new.primary)
 
 
 def damage(scene: Scene) -> None:

@@ -10,7 +10,7 @@ from functools import partial
 from pathlib import Path
 
 from fournines.api.connection import Via
-from fournines.api.operations.backup import ceph_monitors, progress, refusals
+from fournines.api.operations.backup import archived_keys, ceph_monitors, progress, refusals
 from fournines.api.operations.backup.archive import Archive
 from fournines.api.operations.backup.instances import Instances
 from fournines.api.operations.backup.progress import Phase, Progress
@@ -144,6 +144,7 @@ class _Restore:
         return [
             Steps("reserve the controllers for this restore",
                   self._reserve(site.controllers).then(_reset(context)), batched=True),
+            *archived_keys.stages(context, self.archive),
             Apply("install, and start what holds the data", adapt=partial(up_to, held_back(site))),
             *(Local(f"load {each.title}, {size_text(self.archive.sizes[each.name])}",
                     partial(self._load, each)) for each in datasets if each.name not in self.progress.loaded),

@@ -92,8 +92,9 @@ def _with_store(archive: Archive, opened: Opened, on_notice: Notify) -> Opened:
     if not opened.secrets_file.exists():
         _write(opened.secrets_file, sealed, on_notice)
     store = opened.store()
-    # Other secrets may have been rotated since. These two never are.
-    if any(name in saved and store.get(name) != saved[name][1] for name in (OWNER_SECRET, CREDENTIAL_SECRET)):
+    # The owner is never rotated. Without one, only the credential keys tell deployments apart.
+    mark = OWNER_SECRET if OWNER_SECRET in saved else CREDENTIAL_SECRET
+    if mark in saved and store.get(mark) != saved[mark][1]:
         raise Refused(f"{opened.secrets_file} belongs to another deployment than the backup",
                       hint="move it away; the restore then takes the secret store from the archive")
     return opened
