@@ -15,6 +15,7 @@ from fournines.blueprint.contribution import Exchange, SecretKind, SecretNeed
 from fournines.blueprint.files import NodeFile
 from fournines.cli.operations.rotate import FixedAccounts
 from fournines.layers.api import records
+from fournines.layers.database.artifacts import ACCOUNTS_SCRIPT, SST_SECRET
 from rotation.test_password_stages import blueprint, sites
 from rotation.test_rotate_keys import Killed
 from store_cluster import FRONT, NODES, STORE, World, front
@@ -76,6 +77,29 @@ def test_a_killed_run_is_finished_with_the_same_passwords(opened, world):
     assert installed(world) == stored
 
 
+def test_running_members_get_the_sst_password_before_any_restart(opened, world, monkeypatch):
+    asked = Exchange(secrets=tuple(SecretNeed(name, SecretKind.PASSWORD) for name in (*NAMES, SST_SECRET)))
+
+    def with_sst(site):
+        files = (NodeFile(LOGIN, site.secret(SST_SECRET).encode(), secret=True),)
+        return replace(front(site), files=dict.fromkeys(NODES, files))
+
+    def note(request):
+        world.events.append(request.stdin)
+        return {}
+
+    layers = (STORE, replace(FRONT, exchange=lambda cluster, timers: asked, contribute=with_sst))
+    monkeypatch.setattr("fournines.layers.LAYERS", layers)
+    monkeypatch.setattr("fournines.api.operations.rotation.LAYERS", layers)
+    assert run("apply") == 0
+    world.events.clear()
+    for node in world.nodes.values():
+        node.script(lambda request: ACCOUNTS_SCRIPT in request.describe(), note)
+    assert run("rotate", "accounts", "--only", "galera", "--yes") == 0
+    (password,) = installed(world)
+    assert [password in event for event in world.events] == [True] * 3 + [False] * 3
+
+
 def test_the_command_offers_every_kind():
     assert set(FixedAccounts) == set(FIXED_ACCOUNTS)
 
@@ -89,4 +113,5 @@ def test_keystone_gets_the_passwords_and_only_their_users_restart():
     assert [name for name in names if name.startswith("api.") and f"New{name}End" not in given] == []
     old, new = blueprint(site), blueprint(after)
     units = {new.step(step).unit for step, stamps in new.stamps.items() if stamps != old.stamps[step]}
-    assert {unit.partition("-")[0] for unit in units} == {"aodh", "ceilometer", "heat", "fournines"}
+    assert {unit.partition("-")[0] for unit in units} == {"aodh", "ceilometer", "heat", "fournines",
+                                                          "mariadb.service"}

@@ -139,5 +139,4 @@ def test_what_stays_of_a_compute_and_of_a_controller():
     assert staying("cmp1") == (
         ["rotate passwords", "rotate shared-keys", "rotate ca", "rotate ceph-keys --only instances"], set())
     assert staying("ctl1")[1] == {
-        "api.barbican.master-keys", "api.heat.encryption-key", "api.keystone.credential-keys", "database.sst",
-        "fencing.bmc", "fencing.pdu", "swift.hash-prefix", "swift.hash-suffix"}
+        "api.heat.encryption-key", "fencing.bmc", "fencing.pdu", "swift.hash-prefix", "swift.hash-suffix"}

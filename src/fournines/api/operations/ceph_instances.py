@@ -16,7 +16,6 @@ from fournines.blueprint.operation import Work
 from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.steps import On, Step
-from fournines.cluster.secrets import generate
 from fournines.cluster.topology import COMPUTE
 from fournines.errors import Refused
 from fournines.layers import backends
@@ -73,7 +72,7 @@ class Detour:
         for node, ids in self._by_compute(context, self._runs_with_own).items():
             check += instances.can_move(context.site, node, ids)
         return [Steps("check that the instances can migrate live", check),
-                Local("generate keys for interim users", partial(self._generate, replace_keys=False)),
+                Local("generate keys for interim users", self._generate),
                 Steps("create the interim users", self._create),
                 *self._rounds("to the interim users", self._runs_with_own, _ROUNDS),
                 Local("check that no instance has the former keys",
@@ -90,7 +89,7 @@ class Detour:
                 Local("check that every instance has the new keys",
                       partial(self._require_none, self._is_left, "do not have the new keys")),
                 Steps("remove the interim users", self._remove),
-                Local("discard the interim keys", partial(self._generate, replace_keys=True))]
+                Local("discard the interim keys", self._discard)]
 
     def _computes(self, context: Context) -> list[str]:
         names = (node.name for node in context.opened.cluster.with_role(COMPUTE))
@@ -159,13 +158,14 @@ class Detour:
                           hint="openstack server event list ID shows why a migration failed. Stop those that "
                                "cannot migrate, and resume those that are suspended. Then run this again")
 
-    async def _generate(self, context: Context, *, replace_keys: bool) -> None:
-        needs = [user.secret for user in self.interim]
-        context.store.put({need.name: (need.kind, generate(need)) for need in needs
-                           if replace_keys or context.store.get(need.name) is None})
+    async def _generate(self, context: Context) -> None:
+        context.store.ensure(user.secret for user in self.interim)
+
+    async def _discard(self, context: Context) -> None:
+        context.store.put({}, remove=[user.secret.name for user in self.interim])
 
     def _create(self, context: Context) -> Work:
-        secrets: Mapping[str, str] = context.store.ensure(user.secret for user in self.interim)
+        secrets = context.store.ensure(user.secret for user in self.interim)
         keyrings = {user.name: user.keyring(secrets) for user in self.interim}
         away = {user.name: interim(user).name for user in self.own}
         return (client_keys.create(self.ceph, self.interim, secrets)

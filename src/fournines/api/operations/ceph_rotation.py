@@ -71,13 +71,11 @@ async def _stages(only: Collection[str], on_lab: bool, context: Context) -> Sequ
 
 
 def _former(user: User) -> str:
-    """Between rotations, this secret is missing or equals the user's key."""
     return f"{user.secret.name}.former"
 
 
 def _has_begun(context: Context, chosen: Sequence[User]) -> bool:
-    return any(context.store.get(_former(user)) not in (None, context.site.secret(user.secret.name))
-               for user in chosen)
+    return any(context.store.get(_former(user)) for user in chosen)
 
 
 async def _generate(chosen: Sequence[User], context: Context) -> None:
@@ -90,8 +88,7 @@ async def _generate(chosen: Sequence[User], context: Context) -> None:
 
 
 async def _forget(chosen: Sequence[User], context: Context) -> None:
-    context.store.put({_former(user): (user.secret.kind, context.site.secret(user.secret.name))
-                       for user in chosen})
+    context.store.put({}, remove=[_former(user) for user in chosen])
 
 
 def _install(context: Context, chosen: Sequence[User]) -> Stage:

@@ -8,6 +8,7 @@ from itertools import chain
 
 from fournines.api.context import Opened
 from fournines.api.operations import administrator, ceph_rotation, certificates, rotation
+from fournines.api.operations.data_key_rotation import rotate_data_keys
 from fournines.api.operations.fernet_state import refuse_shared_lab
 from fournines.api.operations.operation import Context, Operation, Stage
 from fournines.api.operations.series import in_turn
@@ -15,6 +16,7 @@ from fournines.blueprint.files import NodeFile
 from fournines.blueprint.node_names import name_list
 from fournines.cluster.needs import SecretKind
 from fournines.errors import Refused
+from fournines.layers.api.data_keys import DATA_KEYS
 from fournines.layers.api.records import ADMIN_SECRET
 from fournines.layers.api.services.keystone import FERNET_SECRET
 from fournines.layers.ceph.topology import FSID_SECRET
@@ -47,6 +49,7 @@ def rotations(site: Site, held: set[str], node: str) -> list[tuple[set[str], Ope
         ((KEY_SECRET,), rotation.rotate_corosync_key()),
         (issued, certificates.replace_ca()),
         *ceph_rotation.parts(site, held, node),
+        ((each.secret for each in DATA_KEYS.values()), rotate_data_keys()),
         ((FERNET_SECRET,), rotation.revoke_tokens()),
     )
     return [(covered, operation) for names, operation in every if (covered := held.intersection(names))]

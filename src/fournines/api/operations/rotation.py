@@ -35,7 +35,8 @@ from fournines.layers.api.services.telemetry import aodh, ceilometer_agents
 from fournines.layers.api.settings import TOKEN_CACHE_SECRET
 from fournines.layers.backup import copies
 from fournines.layers.compute import migration
-from fournines.layers.database import DRILL
+from fournines.layers.database import DRILL, sst_password
+from fournines.layers.database.artifacts import SST_SECRET
 from fournines.layers.host import expiry
 from fournines.layers.instances.artifacts import KEY_SECRET as REMOTE_KEY_SECRET
 from fournines.layers.layer import Site
@@ -45,10 +46,12 @@ from fournines.layers.messaging.accounts import DRILL_ACCOUNT
 from fournines.layers.messaging.artifacts import COOKIE_SECRET
 
 FIXED_ACCOUNTS = {"drills": (DRILL_SECRET, DRILL.secret, DRILL_ACCOUNT.secret),
+                  "galera": (SST_SECRET,),
                   "heat": (heat.IDENTITY_SECRET, heat.STACK_DOMAIN.secret),
                   "telemetry": (aodh.IDENTITY_SECRET, ceilometer_agents.SERVICE.identity_secret)}
-"""The passwords of the users that cannot alternate between two names, because records refer to them."""
+"""The passwords of the users that keep their names, most of them because records refer to them."""
 _MEANWHILE = {"drills": "a drill that is running fails",
+              "galera": "MariaDB restarts on one node at a time",
               "heat": "until Heat has restarted, it refuses requests, and stacks that are in progress fail",
               "telemetry": "until Aodh and Ceilometer have restarted, alarms wait and samples are lost"}
 SHARED_KEYS = {backends.METADATA_SECRET: "instances get no metadata", migration.SECRET: "migrations fail",
@@ -57,7 +60,7 @@ SHARED_KEYS = {backends.METADATA_SECRET: "instances get no metadata", migration.
                openid.COOKIE_SECRET: "logins through OpenID Connect fail",
                REMOTE_KEY_SECRET: "Pacemaker fences a compute to which it must connect again"}
 """The keys that no stored data depend on, each with what happens while nodes have different ones."""
-_FORMER_COOKIE = f"{COOKIE_SECRET}.former"   # between rotations, it equals the cookie
+_FORMER_COOKIE = f"{COOKIE_SECRET}.former"   # only during a rotation
 
 
 def rotate_passwords(only: Collection[Accounts] = (), *, on_lab: bool = False) -> Operation:
@@ -215,8 +218,12 @@ async def _account_stages(only: Collection[str], on_lab: bool, context: Context)
     await context.skip_lost_computes("They get the new passwords with the next apply")
     for kind in kinds:
         context.notice(_MEANWHILE[kind])
-    return await _in_place(context, [name for kind in kinds for name in present[kind]],
-                           f"new passwords for {', '.join(kinds)}")
+    names = [name for kind in kinds for name in present[kind]]
+    *stages, install = await _in_place(context, names, f"new passwords for {', '.join(kinds)}")
+    if SST_SECRET in names:
+        stages.append(Steps("give the running Galera members the new password",
+                            lambda now: sst_password.switch(now.site)))
+    return [*stages, install]
 
 
 async def _shared_key_stages(only: Collection[str], on_lab: bool, context: Context) -> Sequence[Stage]:
@@ -249,7 +256,7 @@ async def _cookie_stages(on_lab: bool, context: Context) -> Sequence[Stage]:
                            COOKIE_SECRET: (SecretKind.ERLANG_COOKIE, new)})
 
     async def forget(context: Context) -> None:
-        context.store.put({_FORMER_COOKIE: (SecretKind.ERLANG_COOKIE, context.site.secret(COOKIE_SECRET))})
+        context.store.put({}, remove=[_FORMER_COOKIE])
 
     cluster = context.opened.cluster
     if COOKIE_SECRET not in context.site.secrets:

@@ -31,6 +31,7 @@ class FixedAccounts(StrEnum):
     """The choices of ``rotate accounts``."""
 
     DRILLS = "drills"
+    GALERA = "galera"
     HEAT = "heat"
     TELEMETRY = "telemetry"
 
@@ -92,10 +93,10 @@ def accounts(
     ssh_config: SshConfig = None, verbose: Verbose = False, yes: Yes = False,
     work_timeout: WorkTimeout = None,
 ) -> int:
-    """Change the passwords of the drills, and the Keystone passwords of Heat, Aodh and Ceilometer.
+    """Change the passwords of the drills, of Galera's state transfers, and of Heat, Aodh and Ceilometer.
 
     Records such as the trusts of stacks refer to these users, so each keeps its name. Heat and Telemetry do
-    not work until they have restarted. The other services keep serving.
+    not work until they have restarted. MariaDB restarts on one node at a time, and the rest keeps serving.
 
     Examples: `fournines rotate accounts --dry-run` · `fournines rotate accounts --only drills`
     """
