@@ -28,7 +28,7 @@ def plane(can_host, tmp_path_factory):
     kept = os.environ.get("KEEP_LAB")
     folder = Path(kept or tmp_path_factory.mktemp("older")).resolve()
     made = ControlPlane(folder / "cluster.yaml")
-    is_built = (folder / "key").exists()
+    is_built = (folder / "applied").exists()
     if not is_built:
         example = (unpack_release(folder, COMMIT) / "cloud.yaml").read_text()
         made.file.write_text(changed(example, {"cluster: cloud": "cluster: cloudtest"}))
@@ -36,6 +36,7 @@ def plane(can_host, tmp_path_factory):
         if not is_built:
             released(folder, "lab", "up", made.file, timeout_s=3600)
             create_instance(made)
+            (folder / "applied").touch()
         yield made
 
 

@@ -46,7 +46,7 @@ def test_no_request_fails_during_a_rotation(plane: ControlPlane) -> None:
 
 def test_the_drills_work_with_new_passwords(plane: ControlPlane) -> None:
     old = plane.secrets()["api.drills"]
-    done = plane.run("rotate", "accounts", "--yes")
+    done = plane.run("rotate", "accounts", "--only=drills", "--yes")
     assert done.code == 0, done.out + done.err
     assert plane.secrets()["api.drills"] != old
     assert not any(plane.under_load("sleep 5").values())
