@@ -137,6 +137,12 @@ def staying(node: str) -> tuple[list[str], set[str]]:
 def test_what_stays_of_a_compute_and_of_a_controller():
     """A new secret needs a rotation, or a row under "What is not rotated" in the manual."""
     assert staying("cmp1") == (
-        ["rotate passwords", "rotate shared-keys", "rotate ca", "rotate ceph-keys --only instances"], set())
+        ["rotate passwords", "rotate shared-keys", "rotate the computes' CAs",
+         "rotate ceph-keys --only instances"], set())
     assert staying("ctl1")[1] == {
         "api.heat.encryption-key", "fencing.bmc", "fencing.pdu", "swift.hash-prefix", "swift.hash-suffix"}
+
+
+def test_a_compute_that_had_a_certificate_of_the_cluster_s_ca_gets_that_one_replaced():
+    parts = node_rotation.rotations(sites("everything")[0], {"tls.chassis.cmp1", "tls.node.cmp1"}, "cmp1")
+    assert [operation.name for _, operation in parts] == ["rotate ca"]

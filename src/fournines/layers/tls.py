@@ -91,6 +91,12 @@ def _secret(issuer: str, node: Node) -> str:
     return f"tls.{_HOLDERS[issuer]}.{node.name}"
 
 
+def node_secret(node: Node) -> str:
+    """The name of its certificate from the cluster's CA. The store has one for a node that is no controller
+    if an earlier version has issued it, until that CA is replaced."""
+    return _secret(TLS_AUTHORITY, node)
+
+
 def _names(cluster: Cluster, node: Node) -> tuple[str, ...]:
     """HAProxy passes SQL, AMQP and memcached through, so clients expect a controller to name the VIP."""
     vips = [vip.address for vip in cluster.vips.values() if vip is not cluster.public_vip]
@@ -105,7 +111,7 @@ def authority(secrets: Mapping[str, str], name: str = TLS_AUTHORITY) -> str:
 
 def node_pem(secrets: Mapping[str, str], node: Node) -> str:
     """A controller's certificate and key, for a client that the operator runs."""
-    issued = secrets[_secret(TLS_AUTHORITY, node)]
+    issued = secrets[node_secret(node)]
     return _combined(issued, issued).decode()
 
 

@@ -7,7 +7,7 @@ certificates on all nodes at once, and only then waits for the cluster.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 
@@ -20,6 +20,7 @@ from fournines.blueprint.requests import Run, Unit, WriteFile
 from fournines.blueprint.steps import On, Step, files_of
 from fournines.cluster.needs import TLS_AUTHORITY, SecretKind
 from fournines.cluster.tls import authority, replacement
+from fournines.cluster.topology import CONTROLLER
 from fournines.engine.steps.desired_state import FilesAsDesired, PathState
 from fournines.engine.steps.service_steps import writes
 from fournines.errors import Refused
@@ -28,6 +29,7 @@ from fournines.layers.host import expiry
 
 _HEALTHY_S = 900.0
 _REPAIRING = "repairing"
+_EVERY_CA = (TLS_AUTHORITY, tls.CHASSIS_AUTHORITY, tls.QEMU_AUTHORITY)
 _IN_TURN = "restarting the services that use TLS on one node at a time"
 # $1: the unit, $2: restart or reload. One that was stopped on purpose stays so.
 _RESTART = 'test "$(systemctl is-active "$1")" = inactive || systemctl --no-block "$2" "$1"'
@@ -36,8 +38,15 @@ _LOAD_OR_RESTART = f'(shift 2; timeout 30 "$@") || {_RESTART}'
 
 def replace_ca(*, prepare: bool = False, on_lab: bool = False) -> Operation:
     """Move the cluster to a new CA. With ``prepare``, stop once both are trusted and the old one signs."""
-    return Operation("rotate ca", partial(_replacement_stages, prepare, on_lab),
+    return Operation("rotate ca", partial(_replacement_stages, _EVERY_CA, prepare, on_lab),
                      "Add a new CA?" if prepare else "Replace the CA? Clients that lack the new one fail")
+
+
+def replace_cas(names: Collection[str]) -> Operation:
+    """Revoke what these CAs have signed. Without the cluster's own, no client needs a change."""
+    if TLS_AUTHORITY in names:
+        return replace_ca()
+    return Operation("rotate the computes' CAs", partial(_replacement_stages, sorted(names), False, False))
 
 
 def require_tls(context: Context) -> None:
@@ -57,13 +66,15 @@ async def expired(context: Context) -> set[str]:
     return {*expiry.expired(cluster, snapshot), *str(context.remembered.get(_REPAIRING, "")).split()}
 
 
-async def _replacement_stages(prepare: bool, on_lab: bool, context: Context) -> Sequence[Stage]:
+async def _replacement_stages(cas: Sequence[str], prepare: bool, on_lab: bool,
+                              context: Context) -> Sequence[Stage]:
+    """The first of ``cas`` tells the stage."""
     require_tls(context)
     if on_lab:
         refuse_shared_lab(context.opened)
     await context.skip_lost_computes("They get their certificates with the next apply. Until then they "
                                      "cannot reach the controllers, and their instances stay as they are")
-    stored, file = context.site.secret(TLS_AUTHORITY), context.opened.file
+    stored, file = context.site.secret(cas[0]), context.opened.file
     if names := await expired(context):
         if expiry.CA not in names:
             raise Refused("certificates have expired, but the CA has not", hint=f"first run {expiry.RENEW}")
@@ -71,31 +82,34 @@ async def _replacement_stages(prepare: bool, on_lab: bool, context: Context) -> 
             raise Refused("the CA has expired, so there is nothing to prepare", hint="leave out --prepare")
         context.notice(f"afterwards, give clients the new CA: fournines credentials {file} --format ca")
         return repair(context, names)
-    stage, old = replacement.stage(stored), digest(tls.authority(context.site.secrets).encode())
+    stage, old = replacement.stage(stored), digest(tls.authority(context.site.secrets, cas[0]).encode())
     if prepare and stage is replacement.Stage.REISSUE:
         raise Refused("the new CA already signs", hint="to finish, leave out --prepare")
     has_dropped = stage is None and context.remembered.get("old CA", old) != old and not prepare
+    restarts = _IN_TURN if TLS_AUTHORITY in cas else "restarting OVN's relays one at a time"
     stages: list[Stage] = []
     if stage is None and not has_dropped:
         await require_settled(context, await pending_changes(context))
-        stages.append(Local("generate a new CA", _add))
+        stages.append(Local("generate a new CA", partial(_add, cas)))
     if stage is not replacement.Stage.REISSUE and not has_dropped:
-        stages.append(Apply(f"trust both CAs, {_IN_TURN}", every_node=True))
-        context.notice(f"once both CAs are trusted, clients get them with: fournines credentials {file} "
-                       "--format ca")
+        stages.append(Apply(f"trust both CAs, {restarts}", every_node=True))
+        if TLS_AUTHORITY in cas:
+            context.notice(f"once both CAs are trusted, clients get them with: fournines credentials {file} "
+                           "--format ca")
         if prepare:
             context.notice(f"when the clients have them, finish with: fournines rotate ca {file}")
             return stages
-        stages.append(Local("issue every certificate from the new CA", _switch))
+        stages.append(Local("issue every certificate from the new CA", partial(_switch, cas)))
     context.remember("old CA", "" if stage else old)
     if not has_dropped:
-        stages += [Apply("install the certificates", every_node=True), Local("forget the old CA", _drop)]
-    return [*stages, Apply(f"trust only the new CA, {_IN_TURN}")]
+        stages += [Apply("install the certificates", every_node=True),
+                   Local("forget the old CA", partial(_drop, cas))]
+    return [*stages, Apply(f"trust only the new CA, {restarts}")]
 
 
-def _cas(context: Context) -> dict[str, str]:
+def _cas(context: Context, names: Collection[str] = _EVERY_CA) -> dict[str, str]:
     return {need.name: context.site.secret(need.name) for need in tls.needs(context.opened.cluster)
-            if need.kind is SecretKind.TLS_AUTHORITY}
+            if need.name in names}
 
 
 def _switched(cas: Mapping[str, str]) -> dict[str, str]:
@@ -104,18 +118,24 @@ def _switched(cas: Mapping[str, str]) -> dict[str, str]:
             else stored for name, stored in cas.items()}
 
 
-async def _add(context: Context) -> None:
+async def _add(cas: Collection[str], context: Context) -> None:
+    """Another operation may have begun to replace some."""
     context.store.renew_certificates((), {name: stored + authority.create(context.opened.cluster.name)
-                                          for name, stored in _cas(context).items()})
+                                          for name, stored in _cas(context, cas).items()
+                                          if replacement.stage(stored) is None})
 
 
-async def _switch(context: Context) -> None:
-    context.store.renew_certificates(tls.needs(context.opened.cluster), _switched(_cas(context)))
+async def _switch(cas: Collection[str], context: Context) -> None:
+    signed = [need for need in tls.needs(context.opened.cluster) if need.issuer in cas]
+    context.store.renew_certificates(signed, _switched(_cas(context, cas)))
 
 
-async def _drop(context: Context) -> None:
-    context.store.renew_certificates((), {name: replacement.only_signer(stored)
-                                          for name, stored in _cas(context).items()})
+async def _drop(cas: Collection[str], context: Context) -> None:
+    signers = {name: (SecretKind.TLS_AUTHORITY, replacement.only_signer(stored))
+               for name, stored in _cas(context, cas).items()}
+    revoked = [tls.node_secret(node) for node in context.opened.cluster.nodes
+               if TLS_AUTHORITY in cas and not node.has(CONTROLLER)]
+    context.store.put(signers, remove=revoked)
 
 
 def repair(context: Context, names: set[str]) -> list[Stage]:

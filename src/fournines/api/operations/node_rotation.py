@@ -14,10 +14,13 @@ from fournines.api.operations.operation import Context, Operation, Stage
 from fournines.api.operations.series import in_turn
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.node_names import name_list
-from fournines.cluster.needs import SecretKind
+from fournines.cluster.needs import TLS_AUTHORITY, SecretKind
+from fournines.cluster.topology import COMPUTE
 from fournines.errors import Refused
+from fournines.layers import tls
 from fournines.layers.api.data_keys import DATA_KEYS
 from fournines.layers.api.records import ADMIN_SECRET
+from fournines.layers.api.services import nova
 from fournines.layers.api.services.keystone import FERNET_SECRET
 from fournines.layers.ceph.topology import FSID_SECRET
 from fournines.layers.host.artifacts import OWNER_SECRET
@@ -37,17 +40,19 @@ def rotate_node(name: str, *, on_lab: bool = False) -> Operation:
 def rotations(site: Site, held: set[str], node: str) -> list[tuple[set[str], Operation]]:
     """The rotations that cover any of the node's secrets, in order, each with those that it covers. Tokens
     are revoked last, when no old password gives a new one."""
-    services = {kind: names for kind, names in rotation.service_accounts(site).items() if held & set(names)}
     fixed = {kind: names for kind, names in rotation.fixed_accounts(site).items() if held & set(names)}
-    issued = [need.name for need in site.exchange.secrets if need.kind is SecretKind.TLS_CERTIFICATE]
+    issuers = {need.name: need.issuer for need in site.exchange.secrets
+               if need.kind is SecretKind.TLS_CERTIFICATE and need.name in held}
+    if (former := tls.node_secret(site.cluster.node(node))) in held:
+        issuers[former] = TLS_AUTHORITY
     every = (
-        (chain(*services.values()), rotation.rotate_passwords(services)),
+        (chain(*rotation.service_accounts(site).values()), rotation.rotate_passwords_of(held)),
         (chain(*fixed.values()), rotation.rotate_accounts(fixed)),
         ((ADMIN_SECRET,), administrator.rotate_admin_password()),
         (rotation.SHARED_KEYS, rotation.rotate_shared_keys(held)),
         ((COOKIE_SECRET,), rotation.rotate_cookie()),
         ((KEY_SECRET,), rotation.rotate_corosync_key()),
-        (issued, certificates.replace_ca()),
+        (issuers, certificates.replace_cas(set(issuers.values()))),
         *ceph_rotation.parts(site, held, node),
         ((each.secret for each in DATA_KEYS.values()), rotate_data_keys()),
         ((FERNET_SECRET,), rotation.revoke_tokens()),
@@ -82,6 +87,14 @@ def held_by(opened: Opened, site: Site, node: str) -> set[str]:
                           if need.name not in found and need.kind is not SecretKind.TLS_CERTIFICATE])
 
 
+def _held_earlier(context: Context, name: str) -> list[str]:
+    """Earlier versions gave a compute a certificate from the cluster's CA, and Nova's own broker account."""
+    node = context.opened.cluster.node(name)
+    if context.store.get(tls.node_secret(node)) is None:
+        return []
+    return [tls.node_secret(node), *([nova.SERVICE.broker_account.secret] if node.has(COMPUTE) else ())]
+
+
 async def _stages(node: str, on_lab: bool, context: Context) -> Sequence[Stage]:
     opened, site = context.opened, context.site
     if node not in (names := [each.name for each in opened.cluster.nodes]):
@@ -90,7 +103,7 @@ async def _stages(node: str, on_lab: bool, context: Context) -> Sequence[Stage]:
     if on_lab:
         refuse_shared_lab(opened)
     await context.skip_lost_computes("They keep the old secrets until the next apply")
-    held = held_by(opened, site, node)
+    held = held_by(opened, site, node) | set(context.remember("held earlier", _held_earlier(context, node)))
     parts = rotations(site, held, node)
     staying = sorted(held.difference(*(covered for covered, _ in parts)))
     context.result.update(rotated=sorted(held.difference(staying)), not_rotated=staying)

@@ -66,7 +66,12 @@ _FORMER_COOKIE = f"{COOKIE_SECRET}.former"   # only during a rotation
 def rotate_passwords(only: Collection[Accounts] = (), *, on_lab: bool = False) -> Operation:
     """Move every service to new accounts, or only to those of the kinds in ``only``."""
     kinds = [kind for kind in Accounts if kind in only or not only]
-    return Operation("rotate passwords", partial(_password_stages, kinds, bool(only), on_lab))
+    return Operation("rotate passwords", partial(_password_stages, kinds, bool(only), on_lab, None))
+
+
+def rotate_passwords_of(names: Collection[str]) -> Operation:
+    """Move only the accounts with these passwords, so that the other services need no restart."""
+    return Operation("rotate passwords", partial(_password_stages, list(Accounts), False, False, names))
 
 
 def rotate_accounts(only: Collection[str] = (), *, on_lab: bool = False) -> Operation:
@@ -127,13 +132,13 @@ def update_scheduled_backups(context: Context) -> list[Stage]:
 
 
 async def _password_stages(kinds: Sequence[Accounts], is_choice: bool, on_lab: bool,
-                           context: Context) -> Sequence[Stage]:
+                           names: Collection[str] | None, context: Context) -> Sequence[Stage]:
     opened = context.opened
     if on_lab:
         refuse_shared_lab(opened)
     site = context.site
     state, every = site.rotation, service_accounts(site)
-    asked = {secret for kind in kinds for secret in every[kind]}
+    asked = {secret for kind in kinds for secret in every[kind] if names is None or secret in names}
     await context.skip_lost_computes("They get the new passwords with the next apply. Until then Nova cannot "
                                      "reach them, and their instances stay as they are")
     if state.stage is None:
@@ -141,7 +146,7 @@ async def _password_stages(kinds: Sequence[Accounts], is_choice: bool, on_lab: b
             raise Refused(f"no service of the cluster {opened.cluster.name} has a {empty[0]} account",
                           hint="see api: services: in the cluster file")
         await require_settled(context, await pending_changes(context))
-    elif is_choice and not asked <= state.other.keys():
+    elif (is_choice or names is not None) and not asked <= state.other.keys():
         raise Refused("an unfinished rotation covers other accounts",
                       hint="finish it first: run fournines rotate passwords without --only")
     else:

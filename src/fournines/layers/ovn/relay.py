@@ -10,7 +10,7 @@ import json
 
 from fournines.artifacts import systemd
 from fournines.blueprint.contribution import Invariant
-from fournines.blueprint.files import NodeFile
+from fournines.blueprint.files import NodeFile, digest
 from fournines.blueprint.predicate import Fact, OnEvery, OnOthers
 from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Unreadable
@@ -52,8 +52,11 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
         "Service": {"ExecStart": systemd.command(command), "RuntimeDirectory": _RUNTIME, "LimitNOFILE": 65535,
                     "Restart": "always", "RestartSec": site.timers.seconds("systemd.restart_delay")},
         "Install": {"WantedBy": "multi-user.target"}})
+    # The restart for another CA also ends the connections that the former one admitted.
+    trusted = digest(tls.authority(site.secrets, tls.CHASSIS_AUTHORITY).encode())[:16]
+    unit_text = f"{systemd.emit(unit)}\n# Digest of the chassis' CA: {trusted}\n"
     return (NodeFile(CONFIG, (json.dumps(config, indent=1) + "\n").encode()),
-            NodeFile(_UNIT_FILE, systemd.emit(unit).encode()), *IDENTITY.files(site, node))
+            NodeFile(_UNIT_FILE, unit_text.encode()), *IDENTITY.files(site, node))
 
 
 def services(site: Site) -> tuple[Service, ...]:
