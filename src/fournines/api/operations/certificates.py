@@ -86,7 +86,7 @@ async def _replacement_stages(cas: Sequence[str], prepare: bool, on_lab: bool,
     if prepare and stage is replacement.Stage.REISSUE:
         raise Refused("the new CA already signs", hint="to finish, leave out --prepare")
     has_dropped = stage is None and context.remembered.get("old CA", old) != old and not prepare
-    restarts = _IN_TURN if TLS_AUTHORITY in cas else "restarting OVN's relays one at a time"
+    restarts = _IN_TURN if TLS_AUTHORITY in cas else "restarting OVN's relays and Nova on one node at a time"
     stages: list[Stage] = []
     if stage is None and not has_dropped:
         await require_settled(context, await pending_changes(context))
