@@ -105,16 +105,20 @@ class Killed(BaseException):
 
 
 def kill_after_write(number: int, *argv: str) -> None:
-    renew, writes = SecretStore.renew_certificates, iter(range(9))
+    writes = iter(range(9))
 
-    def renew_then_die(*arguments):
-        count = renew(*arguments)
-        if next(writes) == number:
-            raise Killed
-        return count
+    def then_dying(write):
+        def write_then_die(*arguments, **keywords):
+            result = write(*arguments, **keywords)
+            if next(writes) == number:
+                raise Killed
+            return result
+
+        return write_then_die
 
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(SecretStore, "renew_certificates", renew_then_die)
+        for name in ("renew_certificates", "put"):
+            patch.setattr(SecretStore, name, then_dying(getattr(SecretStore, name)))
         with pytest.raises(Killed):
             run(*argv)
 

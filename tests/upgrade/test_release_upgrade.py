@@ -106,6 +106,9 @@ def cloud(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Cloud:
     async def nothing(*_: object, **__: object) -> None:
         pass
 
+    async def no_stages(_):
+        return []
+
     async def backup(before):
         async def write(_) -> None:
             made.events.append(f"back up {before.site.release.name}")
@@ -124,6 +127,7 @@ def cloud(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Cloud:
     monkeypatch.setattr("fournines.api.inspecting.is_real", lambda *_: False)
     monkeypatch.setattr("fournines.api.context.Paths", lambda: Paths(labs=tmp_path / "labs"))
     monkeypatch.setattr(release_upgrade, "_backup", backup)
+    monkeypatch.setattr("fournines.api.operations.ceph_upgrade.stages", no_stages)   # the nodes run no Ceph
     monkeypatch.setattr(wheels, "fetch", nothing)
     monkeypatch.setattr(wheels, "as_file", lambda wheel, folder: WriteFile(f"{folder}/{wheel.name}", b""))
     monkeypatch.setenv("HOME", str(tmp_path / "home"))

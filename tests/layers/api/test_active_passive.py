@@ -38,6 +38,7 @@ class OneAtATime:
 
     def __init__(self, vip: str) -> None:
         self.vip = vip
+    rpc_virtual_host: str = "/"
 
 
 def make_group(services: tuple[str, ...] = ALL, *, one_database: bool = False) -> Site:

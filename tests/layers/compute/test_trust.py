@@ -87,7 +87,8 @@ async def test_after_a_new_ca_a_compute_s_former_keys_open_nothing(opened: Opene
     store = opened.store()
     before = opened.blueprint(store)
     for stage in (certificates._add, certificates._switch, certificates._drop):
-        await stage(SimpleNamespace(opened=opened, store=store, site=opened.site(store)))
+        context = SimpleNamespace(opened=opened, store=store, site=opened.site(store))
+        await stage((tls.CHASSIS_AUTHORITY, tls.QEMU_AUTHORITY), context)
     after = opened.blueprint(store)
     assert all(opens(tmp_path, after, "cmp1").values())
     stale = replace(after, files={**after.files, "cmp1": before.files["cmp1"]})
