@@ -69,7 +69,7 @@ def rpc_virtual_host(cluster: Cluster, account: BrokerAccount) -> str:
     return backends.VIRTUAL_HOST if is_on_computes else cluster.specs.messaging.rpc_virtual_host
 
 
-def _brokers(cluster: Cluster) -> list[str]:
+def _brokers(cluster: Cluster) -> Sequence[IPv4Address]:
     one = one_address(cluster, "messaging")
     return [one] if one else _several_brokers(cluster)
 
