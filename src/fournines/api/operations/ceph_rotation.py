@@ -142,6 +142,7 @@ async def _daemon_stages(ceph: Topology, context: Context) -> Sequence[Stage]:
         if running.cluster.service_cipher != keys.STRONG:
             raise Refused("any client of this Ceph can forge tickets, so new keys would protect nothing",
                           hint="run fournines upgrade first")
-    return [Local("begin with Ceph's daemons", restarts.begin), restarts.hold_data(),
-            *restarts.replace_keys("keys", of_first_run),
+    return [Local("begin with Ceph's daemons", restarts.begin),
+            Steps("replace the keys that create daemons", client_keys.renew_built_in(ceph)),
+            restarts.hold_data(), *restarts.replace_keys("keys", of_first_run),
             replace(restarts.release_data(), healthy_within_s=HEALTHY_S)]

@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from fournines.blueprint.operation import Work
 from fournines.blueprint.requests import Run, WriteFile
 from fournines.blueprint.steps import On, Step
-from fournines.layers.ceph import artifacts, health, procedures
+from fournines.layers.ceph import artifacts, health, keys, procedures
 from fournines.layers.ceph.procedures import COMMAND_S
 from fournines.layers.ceph.topology import Topology
 from fournines.layers.ceph.users import ADMIN, User
@@ -32,6 +32,17 @@ def switch_administrator(site: Site, ceph: Topology, former_key: str) -> Work:
     return Work((Step("ceph: switch to the administrator's new key", On.EACH,
                       dict.fromkeys(ceph.monitors, (with_caps, switch, of_tools)),
                       "the change needs the former key"),))
+
+
+def renew_built_in(ceph: Topology) -> Work:
+    """The monitors create these users by themselves, and no node has their keys. One can create a manager."""
+    users = [User(f"client.bootstrap-{kind}", {"mon": f"allow profile bootstrap-{kind}"})
+             for kind in ("mds", "mgr", "rbd", "rbd-mirror", "rgw")]
+    keyring = "".join(user.keyring({user.secret.name: keys.new_key()}, with_caps=True) for user in users)
+    request = Run(("ceph", "auth", "import", "-i", "-"), stdin=keyring, timeout_s=COMMAND_S)
+    return Work((Step("ceph: replace the keys of the built-in bootstrap users", On.FIRST,
+                      dict.fromkeys(ceph.monitors, (request,)), "the administrator could read them",
+                      only_if=health.IN_QUORUM, refusal=procedures.NO_QUORUM),))
 
 
 def create(ceph: Topology, users: Sequence[User], secrets: Mapping[str, str]) -> Work:

@@ -61,7 +61,7 @@ def renewal(kind: str, node: str) -> tuple[str, ...]:
 
 def for_osds(numbers: Iterable[str]) -> tuple[Run, Run]:
     """New keys: the request for the OSDs' node, and the one for a monitor. Only that has the admin key."""
-    keys = {number: _new_key() for number in numbers}
+    keys = {number: new_key() for number in numbers}
     users = [(User(f"osd.{number}", _OSD_CAPS), key) for number, key in keys.items()]
     return (Run((*NODE_PYTHON, KEYS, "osds"), stdin=json.dumps(keys), timeout_s=_TIMEOUT_S * len(keys)),
             Run(("ceph", "auth", "import", "-i", "-"), timeout_s=_TIMEOUT_S,
@@ -69,7 +69,7 @@ def for_osds(numbers: Iterable[str]) -> tuple[Run, Run]:
                               for user, key in users)))
 
 
-def _new_key() -> str:
+def new_key() -> str:
     """The type aes256k, creation time and length, then 32 random bytes."""
     header = struct.pack("<HIIH", 2, int(time.time()), 0, 32)
     return base64.b64encode(header + secrets.token_bytes(32)).decode()
