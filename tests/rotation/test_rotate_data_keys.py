@@ -16,7 +16,7 @@ from fournines.api.operations import running
 from fournines.blueprint.contribution import Exchange, SecretKind, SecretNeed
 from fournines.blueprint.files import NodeFile, digest
 from fournines.blueprint.requests import Failed, Run, RunInUnit, WriteFile
-from fournines.cli.operations.rotate_data_keys import KeyOwner
+from fournines.cli.operations.rotate import KeyOwner
 from fournines.cluster.fernet import FernetKeys, former_of
 from fournines.cluster.secrets import fernet_key
 from fournines.layers.api import credential_keys

@@ -12,7 +12,7 @@ import typer
 from fournines.api import inspecting
 from fournines.api.connection import Via
 from fournines.api.context import open_cluster
-from fournines.cli.operations import rotate, rotate_data_keys
+from fournines.cli.operations import rotate
 from fournines.cli.options import (
     FILE_HELP,
     Json,
@@ -35,7 +35,6 @@ def add_to(app: typer.Typer) -> None:
     app.command()(plan)
     app.command()(apply)
     rotate.add_to(rotating)
-    rotating.command()(rotate_data_keys.data_keys)
     app.add_typer(rotating, name="rotate")
 
 

@@ -19,6 +19,7 @@ from fournines.api.operations.rotation import update_scheduled_backups
 from fournines.api.operations.series import in_turn
 from fournines.api.operations.settled import pending_changes, require_settled
 from fournines.blueprint.node_names import name_list
+from fournines.cluster.fernet import former_of
 from fournines.cluster.secrets import generate
 from fournines.errors import Refused
 from fournines.layers.ceph import backup, client_keys, keys, users
@@ -71,7 +72,7 @@ async def _stages(only: Collection[str], on_lab: bool, context: Context) -> Sequ
 
 
 def _former(user: User) -> str:
-    return f"{user.secret.name}.former"
+    return former_of(user.secret.name)
 
 
 def _has_begun(context: Context, chosen: Sequence[User]) -> bool:

@@ -20,6 +20,7 @@ from fournines.api.operations.fernet_state import (
 from fournines.api.operations.operation import Apply, Context, Local, Operation, Stage, Steps
 from fournines.api.operations.settled import pending_changes, require_settled
 from fournines.cluster import rotation
+from fournines.cluster.fernet import former_of
 from fournines.cluster.needs import TLS_AUTHORITY, SecretKind, SecretNeed
 from fournines.cluster.rotation import Accounts
 from fournines.cluster.secrets import generate
@@ -60,7 +61,7 @@ SHARED_KEYS = {backends.METADATA_SECRET: "instances get no metadata", migration.
                openid.COOKIE_SECRET: "logins through OpenID Connect fail",
                REMOTE_KEY_SECRET: "Pacemaker fences a compute to which it must connect again"}
 """The keys that no stored data depend on, each with what happens while nodes have different ones."""
-_FORMER_COOKIE = f"{COOKIE_SECRET}.former"   # only during a rotation
+_FORMER_COOKIE = former_of(COOKIE_SECRET)   # only during a rotation
 
 
 def rotate_passwords(only: Collection[Accounts] = (), *, on_lab: bool = False) -> Operation:
@@ -247,7 +248,7 @@ async def _in_place(context: Context, names: Sequence[str], what: str) -> Sequen
     install = Apply(f"install the {what}{_restarts(context, names)}")
     if await _is_generated(context, names):
         return [install]
-    return [Local(f"generate {what}", partial(replace_secrets, names)), install]
+    return [Local(f"generate {what}", partial(_replace, names)), install]
 
 
 async def _cookie_stages(on_lab: bool, context: Context) -> Sequence[Stage]:
@@ -289,7 +290,7 @@ async def _corosync_stages(context: Context) -> Sequence[Stage]:
     install = Apply("write the key on every member, and reload Corosync")
     if await _is_generated(context, (KEY_SECRET,)):
         return [install]
-    return [Local("generate a new key", partial(replace_secrets, (KEY_SECRET,))), install]
+    return [Local("generate a new key", partial(_replace, (KEY_SECRET,))), install]
 
 
 async def _is_generated(context: Context, names: Sequence[str]) -> bool:
@@ -304,7 +305,7 @@ async def _is_generated(context: Context, names: Sequence[str]) -> bool:
     return False
 
 
-async def replace_secrets(names: Collection[str], context: Context) -> None:
+async def _replace(names: Collection[str], context: Context) -> None:
     """Generate new values for these secrets of the cluster, in one write."""
     needs = [need for need in context.site.exchange.secrets if need.name in names]
     context.store.put({need.name: (need.kind, generate(need)) for need in needs})

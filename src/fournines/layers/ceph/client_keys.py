@@ -39,7 +39,7 @@ def renew_built_in(ceph: Topology) -> Work:
     users = [User(f"client.bootstrap-{kind}", {"mon": f"allow profile bootstrap-{kind}"})
              for kind in ("mds", "mgr", "rbd", "rbd-mirror", "rgw")]
     keyring = "".join(user.keyring({user.secret.name: keys.new_key()}, with_caps=True) for user in users)
-    request = Run(("ceph", "auth", "import", "-i", "-"), stdin=keyring, timeout_s=COMMAND_S)
+    request = keys.importing(keyring, COMMAND_S)
     return Work((Step("ceph: replace the keys of the built-in bootstrap users", On.FIRST,
                       dict.fromkeys(ceph.monitors, (request,)), "the administrator could read them",
                       only_if=health.IN_QUORUM, refusal=procedures.NO_QUORUM),))
@@ -51,7 +51,7 @@ def create(ceph: Topology, users: Sequence[User], secrets: Mapping[str, str]) ->
     return Work((procedures.on_a_monitor(
         ceph, "ceph: create the interim users", "instances use them while their own users' keys change",
         health.HasUsers(tuple(user.digest(secrets) for user in users)),
-        (Run(("ceph", "auth", "import", "-i", "-"), stdin=keyring, timeout_s=COMMAND_S),)),))
+        (keys.importing(keyring, COMMAND_S),)),))
 
 
 def remove(ceph: Topology, users: Sequence[User]) -> Work:

@@ -63,10 +63,14 @@ def for_osds(numbers: Iterable[str]) -> tuple[Run, Run]:
     """New keys: the request for the OSDs' node, and the one for a monitor. Only that has the admin key."""
     keys = {number: new_key() for number in numbers}
     users = [(User(f"osd.{number}", _OSD_CAPS), key) for number, key in keys.items()]
+    keyring = "".join(user.keyring({user.secret.name: key}, with_caps=True) for user, key in users)
     return (Run((*NODE_PYTHON, KEYS, "osds"), stdin=json.dumps(keys), timeout_s=_TIMEOUT_S * len(keys)),
-            Run(("ceph", "auth", "import", "-i", "-"), timeout_s=_TIMEOUT_S,
-                stdin="".join(user.keyring({user.secret.name: key}, with_caps=True)
-                              for user, key in users)))
+            importing(keyring, _TIMEOUT_S))
+
+
+def importing(keyring: str, timeout_s: float) -> Run:
+    """The request that gives the monitors these users with their keys and capabilities."""
+    return Run(("ceph", "auth", "import", "-i", "-"), stdin=keyring, timeout_s=timeout_s)
 
 
 def new_key() -> str:

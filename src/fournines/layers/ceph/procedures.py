@@ -43,8 +43,8 @@ RECOVERY_S = 900.0   # also the time that restarted OSDs get to catch up before 
 NO_QUORUM = "bring back a majority of the monitors, then run the command again"
 
 
-def _ceph(*words: str, stdin: str = "") -> Run:
-    return Run(("ceph", *words), stdin=stdin, timeout_s=COMMAND_S)
+def _ceph(*words: str) -> Run:
+    return Run(("ceph", *words), timeout_s=COMMAND_S)
 
 
 def _start(daemon: str, node: str) -> tuple[Request, ...]:
@@ -104,7 +104,7 @@ def daemon_steps(ceph: Topology, keyring: str, has_users: Predicate) -> tuple[St
     prepared = Fact(health.DISKS, "prepared")
     return (
         on_a_monitor(ceph, USERS, "daemons and clients authenticate with cephx", has_users,
-                     (_ceph("auth", "import", "-i", "-", stdin=keyring),), start_of("ceph", MONITORS)),
+                     (keys.importing(keyring, COMMAND_S),), start_of("ceph", MONITORS)),
         on_a_monitor(ceph, HOLD, "the manager's modules are about to run for the first time, and would move "
                      "data. Turn them on with ceph balancer on and ceph osd pool unset noautoscale",
                      Fact(health.CLUSTER, "modules_may_start"),
@@ -142,7 +142,7 @@ def accept_clients(ceph: Topology, *needs: str) -> Step:
 def revoke_step(ceph: Topology, keyring: str, has_users: Predicate) -> Step:
     """It waits for the restart, because a running cinder-backup may still be the user cinder."""
     step = on_a_monitor(ceph, "ceph: revoke the user cinder's access to backups", "computes have its key",
-                        has_users, (_ceph("auth", "import", "-i", "-", stdin=keyring),),
+                        has_users, (keys.importing(keyring, COMMAND_S),),
                         USERS, restart_of("api", "cinder-backup.service"))
     return replace(step, trailing=True)
 
