@@ -99,7 +99,7 @@ def _pci_aliases(site: Site) -> tuple[str, ...]:
 
 def _nova_config(site: Site, spec: ComputeSpec, node: Node) -> ini.Document:
     cluster = site.cluster
-    messaging = oslo.messaging(site, broker.nova(cluster))
+    messaging = oslo.messaging(site, broker.NOVA)
     hypervisor = spec.hypervisor_of(node.name)
     emulated: oslo.Section = {"cpu_mode": "none", "tb_cache_size": 64} if hypervisor == "qemu" else {}
     return ini.oslo(hardware.with_options(spec.hardware_of(node.name), _pci_aliases(site), {

@@ -7,21 +7,24 @@ consuming ``read`` on the queue. Binding needs ``write`` on the queue and ``read
 from __future__ import annotations
 
 import re
+from dataclasses import replace
 
 from fournines.blueprint.contribution import BrokerAccount, BrokerRights
 from fournines.cluster.topology import COMPUTE, Cluster
 from fournines.layers import oslo
 
+NOVA = BrokerAccount(oslo.COMPUTE_USER, "compute.nova.broker")
+CEILOMETER = BrokerAccount(oslo.COMPUTE_AGENT_USER, "compute.ceilometer.broker")
 _COMPUTE_TOPICS = r"compute(-alt)?(\..+|_fanout(_.+)?)?"
 _DEFAULT_EXCHANGE = r"amq\.default"   # replies go through it, and it delivers to any queue
 
 
 def accounts(cluster: Cluster) -> tuple[BrokerAccount, ...]:
-    """Those that the computes hold."""
-    return (nova(cluster), *((ceilometer(cluster),) if "ceilometer" in cluster.specs.api.services else ()))
+    """Those that the computes hold, with their rights."""
+    return (_nova(cluster), *((_ceilometer(cluster),) if "ceilometer" in cluster.specs.api.services else ()))
 
 
-def nova(cluster: Cluster) -> BrokerAccount:
+def _nova(cluster: Cluster) -> BrokerAccount:
     """Other daemons' reply queues have their own process name, or a random one that cannot be guessed."""
     process = _names(cluster, "nova", "processname", "nova-compute")
     read = (_names(cluster, "nova", "control_exchange", "nova"), _COMPUTE_TOPICS,
@@ -29,16 +32,15 @@ def nova(cluster: Cluster) -> BrokerAccount:
     topics = (_names(cluster, "nova", "topics", "notifications"),
               _names(cluster, "nova", "versioned_notifications_topics", "versioned_notifications"))
     declared = (*read, "scheduler_fanout", *(rf"{each}\.[a-z]+" for each in topics))
-    return BrokerAccount(oslo.COMPUTE_USER, "compute.nova.broker", rights=BrokerRights(
+    return replace(NOVA, rights=BrokerRights(
         _any(*declared), _any(*declared, _DEFAULT_EXCHANGE), _any(*read)))
 
 
-def ceilometer(cluster: Cluster) -> BrokerAccount:
+def _ceilometer(cluster: Cluster) -> BrokerAccount:
     """The agent only sends samples. It declares and binds their queue, but cannot read it."""
     exchange = _names(cluster, "ceilometer", "control_exchange", "ceilometer")
     declared = _any(exchange, _names(cluster, "ceilometer", "topics", "notifications") + r"\.sample")
-    return BrokerAccount(oslo.COMPUTE_AGENT_USER, "compute.ceilometer.broker",
-                         rights=BrokerRights(declared, declared, _any(exchange)))
+    return replace(CEILOMETER, rights=BrokerRights(declared, declared, _any(exchange)))
 
 
 def _names(cluster: Cluster, service: str, option: str, default: str) -> str:

@@ -37,7 +37,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     """Its configuration and unit. On a controller, ceilometer.conf belongs to the other agents."""
     if not _is_desired(site.cluster):
         return ()
-    messaging = oslo.messaging(site, broker.ceilometer(site.cluster))
+    messaging = oslo.messaging(site, broker.CEILOMETER)
     reader = oslo.compute_agent_reader(site.cluster)
     config = ini.oslo({"DEFAULT": {"use_stderr": True, "host": node.name, **messaging["DEFAULT"]},
                        # An instance's metadata reach Gnocchi with Nova's notifications.
