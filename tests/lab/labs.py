@@ -156,6 +156,8 @@ layers:
         "cluster: cloud": "cluster: optionaltest", **WITHOUT_CEPH,
         "neutron]": "neutron, octavia, heat, horizon]",
         "    hypervisor: qemu": "    consoles: [novnc, spice]\n    hypervisor: qemu"}),
+    "break-in": Recipe(_CLOUD, {"cluster: cloud": "cluster: breakintest", **WITHOUT_CEPH,
+                                "neutron]": "neutron, heat, barbican]"}),
     "instance-recovery": Recipe(_CLOUD, {
         "cluster: cloud": "cluster: recovertest", "cinder]": "cinder, masakari]", **_second_link(),
         "  database: {}": "  membership: {fencing: lab}\n  instances: {recover: true}\n  database: {}"}),
