@@ -78,7 +78,7 @@ check: $(DEV_STAMP)
 	$(BIN)/lint-imports --no-cache
 
 golden: $(DEV_STAMP)
-	$(BIN)/pytest tests/golden tests/cluster/test_timers.py tests/layers/api/test_artifacts.py tests/inventory \
+	$(BIN)/pytest tests/golden tests/cluster/test_timers.py tests/layers/openstack/test_artifacts.py tests/inventory \
 		--golden-update
 
 reference: $(DEV_STAMP)

@@ -18,8 +18,8 @@ from fournines.blueprint.steps import Gate, On, Service, Step
 from fournines.cluster.timers import derive
 from fournines.cluster.topology import Node
 from fournines.engine.compile import compile
-from fournines.layers.layer import Layer
-from fournines.nodes.fake import FakeNode
+from fournines.layers.common.layer import Layer
+from fournines.transport.fake import FakeNode
 from store_cluster import FRONT, NODES, STORE, World, make_cluster, text_at
 
 UNIT, CONFIG = "agent.service", "/etc/agent.conf"

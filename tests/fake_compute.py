@@ -13,8 +13,8 @@ from cli.test_apply import run
 from fournines.blueprint.contribution import Contribution, Exchange
 from fournines.blueprint.files import NodeFile
 from fournines.cluster.specs.compute_hardware import ComputeHardware
-from fournines.layers.layer import Layer, Site
-from fournines.nodes.fake import FakeNode
+from fournines.layers.common.layer import Layer, Site
+from fournines.transport.fake import FakeNode
 from store_cluster import FrontSpec, World, idle
 
 

@@ -9,7 +9,7 @@ import asyncio
 import selectors
 import time
 
-FOLDERS = ("tests/api/", "tests/engine/", "tests/rotation/", "tests/upgrade/")
+FOLDERS = ("tests/operations/", "tests/engine/", "tests/rotation/", "tests/upgrade/")
 TURN_S = 1e-5
 """The cost of a turn without a wait, so that timers also expire in a loop that is never idle."""
 

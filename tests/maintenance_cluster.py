@@ -12,8 +12,8 @@ from cli.test_apply import CLUSTER, run
 from fournines.blueprint import drained
 from fournines.blueprint.contribution import Contribution, Exchange
 from fournines.blueprint.requests import Reply
+from fournines.layers.common.layer import Layer
 from fournines.layers.host import maintenance as host
-from fournines.layers.layer import Layer
 from store_cluster import FRONT, NODES, STORE, FrontSpec, World, idle
 
 

@@ -19,8 +19,8 @@ from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Gate, Step
 from fournines.distros.environment import split
 from fournines.engine.steps.desired_state import UnitUp
-from fournines.layers.layer import Layer
-from fournines.nodes.fake import FakeNode, FakeUnit
+from fournines.layers.common.layer import Layer
+from fournines.transport.fake import FakeNode, FakeUnit
 
 STATE = Run(("model", "state"))
 REACHES = Fact("model", "reaches")

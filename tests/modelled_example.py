@@ -9,7 +9,7 @@ import pytest
 from cli.test_apply import run
 from fournines.lab.paths import Paths
 from fournines.layers import LAYERS
-from fournines.nodes.fake import FakeFile
+from fournines.transport.fake import FakeFile
 from modelled_cluster import Machines, modelled
 
 EXAMPLE = Path(__file__).parents[1] / "examples" / "three-controllers.yaml"
@@ -18,9 +18,9 @@ OS_RELEASE = FakeFile(b'ID=debian\nVERSION_ID="13"\n')
 
 def connect(patch: pytest.MonkeyPatch, machines: Machines) -> None:
     folder = machines.file.parent
-    patch.setattr("fournines.nodes.pipe.PipeNode", lambda transport: machines.nodes[transport.name])
+    patch.setattr("fournines.transport.pipe.PipeNode", lambda transport: machines.nodes[transport.name])
     patch.setattr("fournines.layers.LAYERS", tuple(map(modelled, LAYERS)))
-    patch.setattr("fournines.api.context.Paths", lambda: Paths(labs=folder / "labs"))
+    patch.setattr("fournines.operations.context.Paths", lambda: Paths(labs=folder / "labs"))
     patch.setenv("HOME", str(folder))
     patch.delenv("FOURNINES_IDENTITY", raising=False)
     patch.chdir(folder)

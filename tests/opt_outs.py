@@ -6,8 +6,8 @@ import json
 import re
 from pathlib import Path
 
-from fournines.api.context import open_cluster
 from fournines.cluster.wording import flow
+from fournines.operations.context import open_cluster
 
 
 def make_older(file: Path) -> None:

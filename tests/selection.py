@@ -30,7 +30,7 @@ REAL_TIME = {
     *(f"drills/run/test_{name}.py"
       for name in ("runner", "runner_faults", "no_fault", "runner_second_faults", "runner_several",
                    "runner_instance", "runner_jobs", "runner_bmc", "series_runner")),
-    *(f"layers/loadbalancer/test_{name}.py"
+    *(f"layers/haproxy/test_{name}.py"
       for name in ("failing", "handover", "much_to_do", "one_member", "one_owner", "sent_again", "tls",
                    "slow_servers", "fair_shares", "stale_cache")),
 }

@@ -22,9 +22,9 @@ from fournines.engine.compile import Blueprint, compile
 from fournines.engine.observe import observe
 from fournines.engine.plan import Plan
 from fournines.engine.planner import make_plan
-from fournines.layers.layer import Layer, Site
-from fournines.layers.lifecycle import Lifecycle, Skip, Stop, Upgrade
-from fournines.nodes.fake import FakeNode, FakeUnit
+from fournines.layers.common.layer import Layer, Site
+from fournines.layers.common.lifecycle import Lifecycle, Skip, Stop, Upgrade
+from fournines.transport.fake import FakeNode, FakeUnit
 
 NODES = ("ctl1", "ctl2", "ctl3")
 PASSWORD = "hunter2-and-more"

@@ -14,8 +14,6 @@ import tempfile
 import time
 from pathlib import Path
 
-from fournines.api.connection import Via, connected
-from fournines.api.context import Opened, open_cluster
 from fournines.drills.checkers.writes import compare
 from fournines.drills.clients import history
 from fournines.drills.clients.endpoints import clients_of
@@ -25,6 +23,8 @@ from fournines.drills.model.settings import AMQP, SQL_STANDING
 from fournines.drills.observe.environment import health_of
 from fournines.drills.observe.readback import drop, rows_everywhere
 from fournines.lab.lab import Lab
+from fournines.operations.connection import Via, connected
+from fournines.operations.context import Opened, open_cluster
 
 ROOT = Path(__file__).resolve().parents[2]
 EXAMPLE = ROOT / "examples" / "three-controllers.yaml"

@@ -14,8 +14,8 @@ import tempfile
 from collections import defaultdict
 from pathlib import Path
 
-from fournines.api.context import open_cluster
 from fournines.lab.lab import Lab
+from fournines.operations.context import open_cluster
 
 CLUSTER = Path(__file__).resolve().parents[2] / "tests" / "lab" / "clusters" / "ceph.yaml"
 FOURNINES = Path(sys.executable).with_name("fournines")

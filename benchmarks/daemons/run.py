@@ -12,10 +12,10 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from fournines import api
-from fournines.api.context import Opened
-from fournines.api.drilling import run_series, select_drill
 from fournines.lab.lab import Lab
 from fournines.lab.process import run
+from fournines.operations.context import Opened
+from fournines.operations.drill.drilling import run_series, select_drill
 
 ROOT = Path(__file__).resolve().parents[2]
 EXAMPLE = ROOT / "examples" / "three-controllers.yaml"

@@ -31,10 +31,10 @@ from profiles import OURS, Profile, read_profiles
 from ruamel.yaml import YAML
 from table import summary
 
-from fournines.api.context import open_cluster
 from fournines.cli.options import duration
 from fournines.errors import FourninesError
 from fournines.lab.paths import Paths
+from fournines.operations.context import open_cluster
 
 ROOT = Path(__file__).resolve().parents[2]
 EXAMPLES = ROOT / "examples"

@@ -14,7 +14,7 @@ from pathlib import Path
 from kept import Run, read, seconds
 from profiles import OURS, Profile, read_profiles
 
-from fournines.api.context import open_cluster
+from fournines.operations.context import open_cluster
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]

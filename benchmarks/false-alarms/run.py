@@ -27,20 +27,20 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
-from fournines.api.connection import Via, connected
-from fournines.api.context import Opened, open_cluster
-from fournines.api.drill_environment import environment_of
 from fournines.blueprint.requests import Failed, JsonValue, Request, Run, UnixAsk
 from fournines.drills.clients.history import HistoryWriter, read
 from fournines.drills.clients.process import client_process
 from fournines.drills.model.settings import PERIOD_S
 from fournines.lab.lab import Lab
-from fournines.layers.api.agent_check import UNIT as AGENT_CHECK
-from fournines.layers.cache.artifacts import WATCHDOG_UNIT as CACHE_WATCHDOG
-from fournines.layers.loadbalancer.haproxy_config import SOCKET
-from fournines.layers.loadbalancer.vrrp_quorum import UNIT as VRRP_QUORUM
-from fournines.layers.messaging.artifacts import WATCHDOG_UNIT as BROKER_WATCHDOG
-from fournines.nodes.node import Node
+from fournines.layers.haproxy.haproxy_config import SOCKET
+from fournines.layers.haproxy.vrrp_quorum import UNIT as VRRP_QUORUM
+from fournines.layers.memcached.artifacts import WATCHDOG_UNIT as CACHE_WATCHDOG
+from fournines.layers.openstack.agent_check import UNIT as AGENT_CHECK
+from fournines.layers.rabbitmq.artifacts import WATCHDOG_UNIT as BROKER_WATCHDOG
+from fournines.operations.connection import Via, connected
+from fournines.operations.context import Opened, open_cluster
+from fournines.operations.drill.drill_environment import environment_of
+from fournines.transport.node import Node
 
 ROOT = Path(__file__).resolve().parents[2]
 EXAMPLE = ROOT / "examples" / "three-controllers.yaml"

@@ -78,7 +78,7 @@ def _feed(kind: str, options: list[str]) -> None:
     """Fuzz one parser in this process. atheris exits when it is done."""
     import atheris
 
-    with atheris.instrument_imports(include=["fournines.artifacts", "fournines.audit"]):
+    with atheris.instrument_imports(include=["fournines.formats", "fournines.audit"]):
         from fournines.audit.formats import read
     from tests.audit.planting import PATHS
 

@@ -18,8 +18,8 @@ from pathlib import Path
 
 from playbook import write_playbook
 
-from fournines.api.context import open_cluster
 from fournines.lab.lab import Lab
+from fournines.operations.context import open_cluster
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]

@@ -23,7 +23,7 @@ COMMANDS = {"render": (("render", "--json"), 0), "plan": (("plan", "--via", "ssh
 """The arguments and the expected exit code."""
 ON_FAKE_NODES = """
 from fournines.__main__ import main
-from fournines.nodes import fake, pipe
+from fournines.transport import fake, pipe
 pipe.PipeNode = lambda transport: fake.FakeNode(transport.name)
 main()
 """

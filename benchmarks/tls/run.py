@@ -20,10 +20,10 @@ from http.client import HTTPConnection
 from pathlib import Path
 from urllib.parse import urlsplit
 
-from fournines.api.context import open_cluster
-from fournines.api.credentials import admin_credentials
 from fournines.lab.lab import Lab
 from fournines.lab.network.bridges import fabric_socket
+from fournines.operations.context import open_cluster
+from fournines.operations.credentials import admin_credentials
 
 EXAMPLE = Path(__file__).resolve().parents[2] / "examples" / "three-controllers.yaml"
 FOURNINES = Path(sys.executable).with_name("fournines")

@@ -23,7 +23,7 @@ from fournines.distros.environment import split
 from fournines.lab.image import builder
 from fournines.lab.image.apt_sources import access_settings, archives
 from fournines.lab.image.recipe import recipe_for
-from fournines.layers.api.services import SERVICES as DEPLOYED
+from fournines.layers.openstack.services import SERVICES as DEPLOYED
 
 HERE = Path(__file__).parent
 KEPT = HERE.parents[1] / "src" / "fournines" / "distros" / "options.json"

@@ -13,7 +13,7 @@ from fournines.cluster.timers import derive
 from fournines.cluster.topology import Cluster
 from fournines.engine.compile import Blueprint, chosen, compile, exchange
 from fournines.layers import LAYERS, SPECS
-from fournines.layers.layer import Site
+from fournines.layers.common.layer import Site
 
 ROOT = Path(__file__).resolve().parents[2]
 FILE = ROOT / "examples" / "three-controllers.yaml"

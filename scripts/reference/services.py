@@ -5,7 +5,7 @@ from __future__ import annotations
 import markdown
 from markdown import table
 
-from fournines.layers.api.services import SERVICES, descriptions
+from fournines.layers.openstack.services import SERVICES, descriptions
 
 
 def page() -> str:

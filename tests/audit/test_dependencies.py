@@ -11,7 +11,7 @@ from fournines.audit.evaluate import evaluate
 from fournines.audit.rule import RULES
 from fournines.distros.options import GONE, listed_services, login, options_of
 from fournines.findings import Severity
-from fournines.layers.api.services import SERVICES
+from fournines.layers.openstack.services import SERVICES
 
 from .faults.dependencies import DB, QDEVICE, controller
 from .planting import cloud

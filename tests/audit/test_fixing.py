@@ -19,7 +19,7 @@ from fournines.audit.change import Append, Below, Draft, Remove, Swap, new_value
 from fournines.audit.collect import collect
 from fournines.audit.evaluate import Audit, evaluate
 from fournines.audit.fixing import Fixes, fixes
-from fournines.report.audit.fix_view import fixes_text
+from fournines.audit.views.fix_view import fixes_text
 
 from .faults import FAULTS
 from .planting import PATHS, Fault, cloud, unmarked

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from fournines.artifacts.keepalived import Document, emit, parse
 from fournines.audit.systems.keepalived_expansion import effective
+from fournines.formats.keepalived import Document, emit, parse
 
 from .planting import fired
 

@@ -11,8 +11,8 @@ import pytest
 from fournines.audit.collect import collect
 from fournines.audit.evaluate import evaluate
 from fournines.audit.rules import corosync
+from fournines.audit.views.findings_view import summary
 from fournines.findings import Severity
-from fournines.report.audit.findings_view import summary
 
 from .deployments import kolla_ansible, openstack_ansible
 from .faults import FAULTS

@@ -10,14 +10,14 @@ from pathlib import Path
 
 import pytest
 
-from fournines.api.connection import transports_of_hosts
 from fournines.audit import live
 from fournines.audit.evaluate import evaluate
 from fournines.audit.live import collect_live, described
 from fournines.blueprint.requests import Failed, ReadTree, Reply, Request, Run
 from fournines.errors import FourninesError, Unreachable
-from fournines.nodes.pipe import PipeNode
-from fournines.nodes.transport import CommandTransport
+from fournines.operations.connection import transports_of_hosts
+from fournines.transport.pipe import PipeNode
+from fournines.transport.transport import CommandTransport
 
 CFG = "listen a\n server a 10.0.0.1:80 check\n server b 10.0.0.2:80\n"
 PLAIN_UID = 65534

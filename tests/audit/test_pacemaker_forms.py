@@ -10,13 +10,13 @@ from pathlib import Path
 
 import pytest
 
-from fournines.artifacts.cib_reading import seconds_of
 from fournines.audit.collect import collect
 from fournines.audit.evaluate import evaluate
 from fournines.audit.rule import RULES
 from fournines.audit.systems.pacemaker import clusters
 from fournines.audit.systems.resources import seconds
 from fournines.findings import Severity
+from fournines.formats.cib_reading import seconds_of
 
 from .planting import cloud
 

@@ -7,13 +7,13 @@ from pathlib import Path
 
 import pytest
 
-from fournines.api.context import Opened, open_cluster
 from fournines.audit.cloud import Cloud, Goal
 from fournines.audit.collect import collect
 from fournines.audit.evaluate import Audit, evaluate
 from fournines.audit.formats import read
 from fournines.errors import ClusterFileError
 from fournines.findings import Severity
+from fournines.operations.context import Opened, open_cluster
 
 ROOT = Path(__file__).parents[2]
 RENDERED = sorted((ROOT / "tests" / "golden" / "rendered").iterdir())

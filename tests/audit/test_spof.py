@@ -12,14 +12,14 @@ from xml.etree import ElementTree
 import pytest
 
 from fournines import cli
-from fournines.api.context import open_cluster
 from fournines.audit.spof.analysis import WeakPoints, weak_points
 from fournines.audit.spof.cuts import cuts
 from fournines.audit.spof.model import HYPERVISORS, VIP, Component, model_of
 from fournines.audit.spof.state import Impact, outcomes
+from fournines.audit.views.spof_picture import picture
 from fournines.cluster.specs import Database, Membership
 from fournines.cluster.topology import Cluster
-from fournines.report.audit.spof_picture import picture
+from fournines.operations.context import open_cluster
 
 EXAMPLE = Path(__file__).parents[2] / "examples" / "three-controllers.yaml"
 EVERY = ("the database", "messaging", "the cache", "the address of clients", "images", "keystone", "glance")

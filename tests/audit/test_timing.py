@@ -13,16 +13,16 @@ from hypothesis import strategies as st
 from rich.console import Console
 
 from fournines import cli
-from fournines.api.context import Opened, open_cluster
 from fournines.audit.cloud import Cloud, Goal
 from fournines.audit.evaluate import evaluate
 from fournines.audit.formats import read
 from fournines.audit.rule import RULES
 from fournines.audit.timing.analysis import recovery_times
 from fournines.audit.timing.chain import HANG, KILL, NODE, Chain, Standing
+from fournines.audit.views.timing_view import show_recovery_times
 from fournines.cluster.timers.waits import broker_hung
 from fournines.findings import Severity
-from fournines.report.audit.timing_view import show_recovery_times
+from fournines.operations.context import Opened, open_cluster
 
 from .faults.corosync import NODES, TWO, totem
 from .faults.recovery import FENCED, STARTS, balanced, router

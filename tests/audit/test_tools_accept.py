@@ -9,8 +9,6 @@ from pathlib import Path
 
 import pytest
 
-from fournines.artifacts import cib, corosync, drbd, haproxy, keepalived
-from fournines.artifacts.document import Complain
 from fournines.audit.cloud import Cloud, File
 from fournines.audit.collect import collect
 from fournines.audit.evaluate import evaluate
@@ -18,6 +16,8 @@ from fournines.audit.knowledge.keywords import HAPROXY_REMOVED, HAPROXY_REMOVED_
 from fournines.audit.rule import RULES
 from fournines.errors import Unparsable
 from fournines.findings import Severity
+from fournines.formats import cib, corosync, drbd, haproxy, keepalived
+from fournines.formats.document import Complain
 
 from .documented import cib_examples, corosync_examples
 

@@ -15,7 +15,6 @@ from pathlib import Path
 import pytest
 
 from fournines import api, cli
-from fournines.api.context import labs_of
 from fournines.blueprint.contribution import Contribution
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.requests import Failed, MakeDirectory
@@ -25,9 +24,10 @@ from fournines.engine.steps.service_steps import STAMPS
 from fournines.engine.wait_healthy import CHECKING_AGAIN
 from fournines.errors import Refused
 from fournines.lab.paths import Paths
-from fournines.layers.layer import Site
-from fournines.layers.tls import STAGE_FILE
-from fournines.nodes.fake import FakeFile, FakeNode
+from fournines.layers.common.layer import Site
+from fournines.layers.common.tls import STAGE_FILE
+from fournines.operations.context import labs_of
+from fournines.transport.fake import FakeFile, FakeNode
 from store_cluster import FRONT, PASSWORD, STATE, STORE, STORE_UNIT, World
 
 CLUSTER = """\
@@ -56,11 +56,11 @@ def file(tmp_path: Path, world: World, monkeypatch: pytest.MonkeyPatch) -> Path:
     async def no_facts(name: str, node: object) -> None:
         """Fake nodes have none of the preflight's tools."""
 
-    monkeypatch.setattr("fournines.nodes.pipe.PipeNode", node_behind)
+    monkeypatch.setattr("fournines.transport.pipe.PipeNode", node_behind)
     monkeypatch.setattr("fournines.engine.preflight.facts.gather", no_facts)
     monkeypatch.setattr("fournines.layers.LAYERS", (STORE, FRONT))
     monkeypatch.setattr("fournines.layers.SPECS", {layer.name: layer.spec for layer in (STORE, FRONT)})
-    monkeypatch.setattr("fournines.api.context.Paths", lambda: Paths(labs=tmp_path / "labs"))
+    monkeypatch.setattr("fournines.operations.context.Paths", lambda: Paths(labs=tmp_path / "labs"))
     monkeypatch.setenv("HOME", str(tmp_path / "home"))
     monkeypatch.delenv("FOURNINES_IDENTITY", raising=False)
     monkeypatch.chdir(tmp_path)
@@ -386,7 +386,7 @@ def test_the_preflight_blocks_only_new_real_hosts(file, world, capsys, monkeypat
     assert not any(node.packages for node in world.nodes.values())
     assert run("plan", file, "--via", "ssh", "--no-preflight") == 2
 
-    monkeypatch.setattr("fournines.api.connection.Paths", lambda: Paths(labs=tmp_path / "labs"))
+    monkeypatch.setattr("fournines.operations.connection.Paths", lambda: Paths(labs=tmp_path / "labs"))
     of_lab = Paths(labs=tmp_path / "labs").lab("demo").ssh_config
     of_lab.parent.mkdir(parents=True)
     of_lab.touch()

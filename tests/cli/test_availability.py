@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 
 from fournines import cli
-from fournines.api.context import open_cluster
 from fournines.drills.run.series import Attempt, Series
 from fournines.drills.store.writer import SPEC, VERDICT, RunFolder
+from fournines.operations.context import open_cluster
 from report.recorded_runs import BROKEN, KEPT
 
 EXAMPLES = Path(__file__).resolve().parents[2] / "examples"

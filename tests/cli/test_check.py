@@ -9,10 +9,10 @@ import pytest
 
 from fournines import cli
 from fournines.api import load
-from fournines.artifacts import ini
 from fournines.cluster.config.types import expected
 from fournines.cluster.config.values import section_of
 from fournines.distros.option_types import OptionType, types_of
+from fournines.formats import ini
 
 EXAMPLES = Path(__file__).parents[2] / "examples"
 CLOUD = """\

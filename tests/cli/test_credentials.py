@@ -10,8 +10,8 @@ import pytest
 from ruamel.yaml import YAML
 
 from fournines import cli
-from fournines.api.context import open_cluster
-from fournines.api.credentials import admin_credentials, admin_environment
+from fournines.operations.context import open_cluster
+from fournines.operations.credentials import admin_credentials, admin_environment
 from tls_cluster import plain_text
 
 EXAMPLE = Path(__file__).parents[2] / "examples" / "three-controllers.yaml"

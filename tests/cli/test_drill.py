@@ -11,12 +11,12 @@ from pathlib import Path
 import pytest
 
 from fournines import cli
-from fournines.api import context
 from fournines.cli import drill as drilling
 from fournines.cluster.file import load
 from fournines.drills.run.retarget import ROLES
 from fournines.drills.run.signals import terminated_is_cancelled
 from fournines.layers import SPECS
+from fournines.operations import context
 
 EXAMPLE = Path(__file__).parents[2] / "examples" / "three-controllers.yaml"
 
@@ -110,7 +110,7 @@ def test_sigterm_ends_it_like_ctrl_c(file: Path, tmp_path: Path, monkeypatch: py
             await asyncio.sleep(60.0)
 
     allow(file, "processes")
-    monkeypatch.setattr("fournines.api.drilling._run", under_way)
+    monkeypatch.setattr("fournines.operations.drill.drilling._run", under_way)
     assert drill("run", "kill-keystone", "--yes", file, "--runs", tmp_path / "runs") == 130
     assert "interrupted" in capsys.readouterr().err
 

@@ -47,7 +47,7 @@ def test_an_example_brings_its_policy_and_says_that_the_certificate_is_missing(c
     (site / "production.yaml").write_text(
         f"{PLAIN}policies:\n  glance: policy/glance.yaml\n"
         "tls: {internal: {certificate: certs/cloud.pem, key: certs/cloud.key}}\n")
-    monkeypatch.setattr("fournines.api.initializing._PACKAGE", site.parents[1])
+    monkeypatch.setattr("fournines.operations.initializing._PACKAGE", site.parents[1])
     assert init("--example", "production") == 2
     assert "cannot read certs/cloud.pem" in capsys.readouterr().out
     assert "publicize_image" in Path("policy/glance.yaml").read_text()

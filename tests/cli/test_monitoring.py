@@ -16,8 +16,9 @@ import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
 from cli.test_apply import CLUSTER, file, run  # noqa: F401
-from fournines.api import load, monitoring
+from fournines.api import load
 from fournines.findings import Severity
+from fournines.operations import monitoring
 from store_cluster import FRONT, STORE, store
 
 EXAMPLE = Path(__file__).parents[2] / "examples" / "three-controllers.yaml"
@@ -148,7 +149,7 @@ def test_polls_do_not_follow_the_file_to_another_cluster(deployed):
 
 def test_polls_do_not_move_from_a_lab_to_real_hosts(deployed, monkeypatch):
     with monkeypatch.context() as lab:
-        lab.setattr("fournines.api.context.Opened.has_lab", True)
+        lab.setattr("fournines.operations.context.Opened.has_lab", True)
         results = monitoring.polls(load(deployed), 0)
     assert "no lab of the cluster demo is up" in next(results).error
 

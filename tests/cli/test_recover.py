@@ -9,10 +9,9 @@ from pathlib import Path
 import pytest
 
 from fournines import cli
-from fournines.api import recovery
-from fournines.api.operations import running
 from fournines.blueprint.requests import Failed, Run
-from fournines.nodes.fake import FakeNode
+from fournines.operations import recovery, running
+from fournines.transport.fake import FakeNode
 
 EXAMPLE = Path(__file__).parents[2] / "examples" / "guide-two-node.yaml"
 MONITOR = """<pacemaker-result><summary><current_dc present="true" name="node1" with_quorum="true"/></summary>

@@ -11,14 +11,14 @@ from pathlib import Path
 
 import pytest
 
-from fournines.api.connection import Via
-from fournines.api.context import Opened, open_cluster
-from fournines.api.operations.fernet_state import note_keys
-from fournines.api.operations.rotation import rotate_fernet_keys
-from fournines.api.operations.running import operate
 from fournines.errors import Refused
 from fournines.lab.paths import Paths
-from fournines.nodes.fake import FakeNode
+from fournines.operations.connection import Via
+from fournines.operations.context import Opened, open_cluster
+from fournines.operations.rotate.fernet_state import note_keys
+from fournines.operations.rotate.rotation import rotate_fernet_keys
+from fournines.operations.running import operate
+from fournines.transport.fake import FakeNode
 
 EXAMPLE = Path(__file__).parents[2] / "examples" / "three-controllers.yaml"
 
@@ -26,10 +26,10 @@ EXAMPLE = Path(__file__).parents[2] / "examples" / "three-controllers.yaml"
 @pytest.fixture
 def opened(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Opened:
     """The example, whose secrets and labs are in a folder of its own."""
-    monkeypatch.setattr("fournines.api.context.Paths", lambda: Paths(labs=tmp_path / "labs"))
+    monkeypatch.setattr("fournines.operations.context.Paths", lambda: Paths(labs=tmp_path / "labs"))
     monkeypatch.setenv("HOME", str(tmp_path / "home"))
     monkeypatch.delenv("FOURNINES_IDENTITY", raising=False)
-    monkeypatch.setattr("fournines.api.operations.running.connected", lambda opened, *_: nullcontext(
+    monkeypatch.setattr("fournines.operations.running.connected", lambda opened, *_: nullcontext(
         {node.name: FakeNode(node.name) for node in opened.cluster.nodes}))
     return open_cluster(Path(shutil.copy(EXAMPLE, tmp_path)))
 

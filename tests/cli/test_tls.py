@@ -12,22 +12,22 @@ import pytest
 from cryptography import x509
 
 from fournines import cli
-from fournines.api.context import load
 from fournines.cluster.tls import pem
 from fournines.cluster.tls.settings import Stage
 from fournines.lab.paths import Paths
-from fournines.layers import tls
+from fournines.layers.common import tls
 from fournines.layers.host import expiry
-from fournines.nodes.fake import FakeNode
+from fournines.operations.context import load
+from fournines.transport.fake import FakeNode
 from tls_cluster import OWN, certificates_pem, cluster_file, issue, key_pem, write_own
 
 
 @pytest.fixture(autouse=True)
 def own_home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("fournines.api.context.Paths", lambda: Paths(labs=tmp_path / "labs"))
+    monkeypatch.setattr("fournines.operations.context.Paths", lambda: Paths(labs=tmp_path / "labs"))
     monkeypatch.setenv("HOME", str(tmp_path / "home"))
     monkeypatch.delenv("FOURNINES_IDENTITY", raising=False)
-    monkeypatch.setattr("fournines.api.operations.running.connected", lambda opened, *_: nullcontext(
+    monkeypatch.setattr("fournines.operations.running.connected", lambda opened, *_: nullcontext(
         {node.name: FakeNode(node.name) for node in opened.cluster.nodes}))
 
 

@@ -7,10 +7,10 @@ from pathlib import Path
 
 import pytest
 
-from fournines.api.context import open_cluster
 from fournines.cluster.timers import derive
 from fournines.cluster.topology import Recovery
 from fournines.layers.ceph.spec import CephSpec, ExternalCeph
+from fournines.operations.context import open_cluster
 
 
 @pytest.fixture(scope="module")

@@ -1,4 +1,4 @@
-"""What a file gets without naming it, and what it must name. tests/api/record has deployed clusters."""
+"""What a file gets without naming it, and what it must name. operations/record has deployed clusters."""
 
 from __future__ import annotations
 
@@ -10,12 +10,12 @@ from jsonschema import Draft202012Validator
 from ruamel.yaml import YAML
 
 from fournines import api, cli
-from fournines.api import checking
 from fournines.cluster.schema import schema
 from fournines.cluster.tls.settings import Stage
 from fournines.errors import ClusterFileError
-from fournines.layers import SPECS, firewall
-from fournines.layers.api.specs.limits import Quotas, Scratch
+from fournines.layers import SPECS, nftables
+from fournines.layers.openstack.specs.limits import Quotas, Scratch
+from fournines.operations import checking
 from opt_outs import keep_as_it_is, make_older
 
 EXAMPLES = Path(__file__).parents[2] / "examples"
@@ -55,7 +55,7 @@ def test_the_smallest_cloud_has_every_safe_default() -> None:
                                      "etcd", "compute"}
     assert (cluster.tls.apis, cluster.tls.backends) == (Stage.REQUIRE, Stage.REQUIRE)
     assert (cluster.layers["api"].quotas, cluster.layers["api"].scratch) == (Quotas(), Scratch())
-    assert all(firewall.RULESET in {each.path for each in own} for own in files.values())
+    assert all(nftables.RULESET in {each.path for each in own} for own in files.values())
     rendered = b"\n".join(each.content for each in files["ctl1"])
     assert b"glance 50G disk" in rendered
     assert b"cinder 50G disk" in rendered

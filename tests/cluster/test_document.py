@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 import fournines
-from fournines.artifacts import etcd, proxysql
+from fournines.audit.parsers import etcd, proxysql
 from fournines.cluster import document
 from fournines.cluster.document import read_document
 from fournines.errors import Unparsable
@@ -75,4 +75,4 @@ def test_no_other_module_parses_yaml() -> None:
              if "yaml" in (text := path.read_text(encoding="utf-8")) for node in ast.walk(ast.parse(text))
              if isinstance(node, ast.Import | ast.ImportFrom)
              and (getattr(node, "module", None) or node.names[0].name).split(".")[0] in ("yaml", "ruamel")}
-    assert users == {"cluster/document.py", "api/credentials.py"}   # the second one writes clouds.yaml
+    assert users == {"cluster/document.py", "operations/credentials.py"}   # the second one writes clouds.yaml

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from fournines.api.context import open_cluster
+from fournines.operations.context import open_cluster
 
 FILES = sorted(Path(__file__).with_name("released").glob("*.yaml"))
 

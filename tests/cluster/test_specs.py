@@ -12,11 +12,11 @@ import pytest
 from fournines.blueprint.volumes import MirroredVolume, SharedVolume
 from fournines.cluster import specs
 from fournines.layers import SPECS
-from fournines.layers.api.specs.logins import LdapDomain
-from fournines.layers.api.specs.offerings import Flavor, Image
-from fournines.layers.api.specs.volumes import VolumeBackend, VolumeBackups
 from fournines.layers.ceph.spec import ExternalCeph
-from fournines.layers.membership.spec import FencingDevice
+from fournines.layers.openstack.specs.logins import LdapDomain
+from fournines.layers.openstack.specs.offerings import Flavor, Image
+from fournines.layers.openstack.specs.volumes import VolumeBackend, VolumeBackups
+from fournines.layers.pacemaker.spec import FencingDevice
 
 SOURCE = Path(__file__).parents[2] / "src" / "fournines"
 

@@ -33,7 +33,7 @@ def test_the_service_of_the_manual_is_rendered(tmp_path):
     package = shutil.copytree(ROOT / "src" / "fournines", tmp_path / "fournines")
     page = (ROOT / "docs" / "develop" / "add-a-service.md").read_text()
     description, diff = re.findall(r"(?s)```\w+\n(.*?)```", page)
-    (package / "layers/api/services/manila.py").write_text(description)
+    (package / "layers/openstack/services/manila.py").write_text(description)
     add_lines(package, diff)
     example = (ROOT / "examples" / "three-controllers.yaml").read_text()
     (tmp_path / "cluster.yaml").write_text(example.replace("[keystone, glance", "[keystone, manila, glance"))

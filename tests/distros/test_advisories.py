@@ -12,10 +12,10 @@ import pytest
 
 from distros.test_locked_release import HASH, written
 from fournines import api
-from fournines.api.checking.exposure import CONDITIONS
 from fournines.cli import run
 from fournines.distros import ceph, platform_of
 from fournines.distros.advisories import known
+from fournines.operations.checking.exposure import CONDITIONS
 
 NO_VERIFICATION = "config: {glance: {oslo_messaging_rabbit: {ssl_enforce_hostname_verification: false}}}"
 OF_CEPH = {"CVE-2025-30156": "protected", "CVE-2026-50152": "protected", "CVE-2026-39944": "unused",

@@ -10,17 +10,17 @@ import pytest
 from tests.golden.rendering import blueprint
 
 from fournines import api
-from fournines.api.record.releases import daemons
-from fournines.artifacts import ini
 from fournines.cluster.config.renamed import with_former_names
 from fournines.distros import DISTROS, platform_of
 from fournines.distros.environment import PART, Part, split
 from fournines.distros.options import login, options_of, release_bit
 from fournines.engine.environment import install
 from fournines.errors import ClusterFileError
+from fournines.formats import ini
 from fournines.lab.image.bare import bare_recipe
 from fournines.lab.image.recipe import on_demand_packages, recipe_for
-from fournines.layers import compute
+from fournines.layers import nova_compute
+from fournines.operations.record.releases import daemons
 from layers.test_departure import site_of
 
 EXAMPLES = Path(__file__).parents[2] / "examples"
@@ -162,5 +162,5 @@ def test_what_is_refused(tmp_path, more, release, message):
 
 def test_a_joining_compute_looks_up_its_identity_with_the_environments_libraries(tmp_path):
     site = site_of(api.load(written(tmp_path, "cloud")), "cmp1")
-    [step] = (each for each in compute.LAYER.contribute(site).steps if "identity" in each.name)
+    [step] = (each for each in nova_compute.LAYER.contribute(site).steps if "identity" in each.name)
     assert f"PATH={ENVIRONMENT.link}/bin:/usr/sbin:/usr/bin" in step.do["cmp1"][-1].argv

@@ -16,7 +16,7 @@ from tests.golden.rendering import blueprint
 from fournines import distros
 from fournines.distros import PLATFORMS, Layout, Platform
 from fournines.distros.options import locked, releases
-from fournines.layers.api.services import SERVICES, VARIANTS
+from fournines.layers.openstack.services import SERVICES, VARIANTS
 
 ROOT = Path(__file__).parents[2]
 VENV = "/opt/openstack/bin"

@@ -12,10 +12,10 @@ import pytest
 from distros.test_locked_release import HASH, written
 from engine.test_wheels import _only_loopback  # noqa: F401 - a fixture
 from fournines import api
-from fournines.api.checking import check
 from fournines.cli import run
 from fournines.engine.environment import install, wheels
 from fournines.errors import ClusterFileError
+from fournines.operations.checking import check
 
 NAME = "keystone-29.1.0+fix1-py3-none-any.whl"
 NEW_OPTION = "config: {keystone: {token: {added_by_the_fix: 1}}}"

@@ -27,7 +27,7 @@ from fournines.cluster.topology import Cluster, Network, Node, Recovery, Vip
 from fournines.drills.model.drill import Capability
 from fournines.drills.model.settings import TCP, ClientSettings
 from fournines.drills.observe.environment import Environment, Health
-from fournines.nodes.fake import FakeNode
+from fournines.transport.fake import FakeNode
 
 
 @pytest.fixture(scope="session")

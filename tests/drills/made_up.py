@@ -24,8 +24,8 @@ from fournines.drills.catalog import DRILLS
 from fournines.drills.model.drill import Drill
 from fournines.drills.observe.environment import Environment
 from fournines.drills.run.runner import run
-from fournines.nodes.fake import FakeNode
-from fournines.nodes.transport import CommandTransport
+from fournines.transport.fake import FakeNode
+from fournines.transport.transport import CommandTransport
 
 VIP = IPv4Address("192.0.2.100")
 MOMENT_S = 0.05

@@ -32,7 +32,7 @@ from fournines.engine.events import (
     StepSkipped,
 )
 from fournines.engine.execute_step import DAEMON_RELOAD, Reloads
-from fournines.nodes.fake import FakeFile, FakeNode, FakeUnit
+from fournines.transport.fake import FakeFile, FakeNode, FakeUnit
 from store_cluster import (
     MAKE_ACCOUNT,
     NODES,

@@ -13,7 +13,7 @@ from fournines.cluster.timers import derive
 from fournines.engine import compile as compiling
 from fournines.engine.fingerprint import fingerprint
 from fournines.engine.graph import Cycle, ancestors
-from fournines.layers.layer import Layer, Site
+from fournines.layers.common.layer import Layer, Site
 from store_cluster import FRONT, NODES, STORE, STORE_UNIT, StoreSpec, make_blueprint, make_cluster, store
 
 

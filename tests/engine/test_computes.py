@@ -19,10 +19,10 @@ from fournines.engine.observe import observe
 from fournines.engine.status import status
 from fournines.engine.verify import verify
 from fournines.errors import PlanStale, Refused
-from fournines.nodes.fake import FakeNode
 from fournines.report.cluster.plan_view import show_plan
 from fournines.report.cluster.progress import ApplyView
 from fournines.report.cluster.tables import show_checked, show_status
+from fournines.transport.fake import FakeNode
 from store_cluster import mask
 
 

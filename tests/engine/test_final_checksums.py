@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from fournines.api.context import open_cluster
 from fournines.blueprint.running_config import parse_configuration
+from fournines.operations.context import open_cluster
 
 EXAMPLES = Path(__file__).resolve().parents[2] / "examples"
 

@@ -10,7 +10,7 @@ from fournines.blueprint.steps import JointRestart
 from fournines.engine.apply import apply
 from fournines.engine.compile import Blueprint
 from fournines.engine.steps.desired_state import FilesAsDesired, PathState
-from fournines.layers.layer import Site
+from fournines.layers.common.layer import Site
 from store_cluster import FRONT, FRONT_UNIT, NODES, STORE, World, front, make_blueprint, mask
 
 CONFIG = "/etc/front.conf"

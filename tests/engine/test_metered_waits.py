@@ -21,9 +21,9 @@ from fournines.engine.events import ActionFailed, ActionWaiting, CheckWaiting
 from fournines.engine.planner import make_plan
 from fournines.engine.wait_healthy import check
 from fournines.layers.ceph.health import parse_unrecovered
-from fournines.layers.database import health as database
-from fournines.layers.images import health as images
-from fournines.layers.storage import health as storage
+from fournines.layers.drbd import health as storage
+from fournines.layers.glusterfs import health as images
+from fournines.layers.mariadb import health as database
 
 LEFT = Probe("copy.left", {"ctl1": Run(("left",))}, lambda reply: reply["left"])
 METER = Meter.counting(replace(LEFT, name="copy.meter", requests={"ctl1": Run(("meter",))}), "objects")

@@ -12,7 +12,7 @@ from fournines.engine.observe import observe
 from fournines.engine.plan import Plan
 from fournines.engine.planner import contents_to_read, make_plan
 from fournines.errors import FourninesError, PlanStale, Refused
-from fournines.nodes.fake import FakeFile, FakeUnit
+from fournines.transport.fake import FakeFile, FakeUnit
 from store_cluster import PASSWORD, StoreSpec, World, make_blueprint, mask
 
 

@@ -14,8 +14,8 @@ from fournines.blueprint.requests import FileFacts
 from fournines.engine.preflight import checks, facts, preflight
 from fournines.engine.preflight.checks import GIB
 from fournines.engine.preflight.facts import Address, Host, Socket
-from fournines.nodes.pipe import PipeNode
-from fournines.nodes.transport import CommandTransport
+from fournines.transport.pipe import PipeNode
+from fournines.transport.transport import CommandTransport
 
 CLOUD = Path(__file__).parents[2] / "examples" / "cloud.yaml"
 

@@ -13,8 +13,8 @@ from fournines.blueprint.steps import OnChange
 from fournines.engine.apply import apply
 from fournines.engine.compile import Blueprint
 from fournines.engine.plan import Plan
-from fournines.layers.layer import Site
-from fournines.nodes.fake import FakeFile
+from fournines.layers.common.layer import Site
+from fournines.transport.fake import FakeFile
 from store_cluster import FRONT, FRONT_UNIT, NODES, STORE, World, front, make_blueprint, mask, text_at
 
 CONFIG, DROP_IN = "/etc/front.conf", f"/etc/systemd/system/{FRONT_UNIT}.d/own.conf"

@@ -14,8 +14,8 @@ from fournines.blueprint.steps import On, Step
 from fournines.engine.apply import apply
 from fournines.engine.compile import Blueprint
 from fournines.engine.events import ActionBegan, ActionDone, Event
-from fournines.layers.layer import Site
-from fournines.nodes.fake import FakeUnit
+from fournines.layers.common.layer import Site
+from fournines.transport.fake import FakeUnit
 from store_cluster import (
     FRONT,
     FRONT_UNIT,

@@ -14,10 +14,10 @@ from fournines import api
 from fournines.blueprint.snapshot import Absent, Gone, Snapshot
 from fournines.engine.status import State, status
 from fournines.layers.ceph.health import parse_blocked
-from fournines.layers.database.health import DatabaseState, parse_capacity
 from fournines.layers.etcd.health import EtcdStatus
-from fournines.layers.loadbalancer.health import Balancer
-from fournines.layers.messaging.health import Broker
+from fournines.layers.haproxy.health import Balancer
+from fournines.layers.mariadb.health import DatabaseState, parse_capacity
+from fournines.layers.rabbitmq.health import Broker
 from fournines.report.cluster.metrics import Metrics
 from fournines.report.cluster.poll import Poll
 from fournines.report.cluster.tables import show_status

@@ -10,7 +10,7 @@ from fournines.engine.observe import observe
 from fournines.engine.status import Status, status
 from fournines.engine.verify import exit_code, verify, verify_one
 from fournines.findings import Severity
-from fournines.nodes.fake import FakeUnit
+from fournines.transport.fake import FakeUnit
 from store_cluster import STORE_UNIT, World, make_blueprint, make_cluster, mask
 
 BLUEPRINT = make_blueprint()

@@ -14,7 +14,7 @@ from fournines.engine.events import ApplyEnded, CheckBegan, CheckWaiting, Event,
 from fournines.engine.verify import missing
 from fournines.engine.wait_healthy import CHECKING_AGAIN, check
 from fournines.findings import Severity
-from fournines.nodes.fake import FakeFile
+from fournines.transport.fake import FakeFile
 from store_cluster import ACCOUNT, PASSWORD, STATE, World, make_blueprint, mask
 
 BLUEPRINT = make_blueprint()

@@ -17,12 +17,12 @@ import pytest
 
 from cli.test_apply import file as file
 from cli.test_apply import run
-from fournines.api.context import Opened
 from fournines.blueprint.requests import SendWheels
 from fournines.blueprint.steps import On, Step
 from fournines.distros import platform_of
 from fournines.distros.environment import Wheel
 from fournines.engine.environment import wheels
+from fournines.operations.context import Opened
 
 OPTIONS = platform_of("2026.1").release.environment.pip_options
 NAME = "sample-1.0-cp313-cp313-manylinux_2_28_x86_64.whl"

@@ -15,7 +15,7 @@ from fournines.cluster.fernet import FernetKeys
 from fournines.cluster.needs import SecretKind, SecretNeed
 from fournines.engine.compile import Blueprint, compile, exchange
 from fournines.layers import LAYERS, SPECS
-from fournines.layers.resource_agents import META_DATA
+from fournines.layers.common.resource_agents import META_DATA
 
 ROOT = Path(__file__).parents[2]
 SHIPPED = ROOT / "src" / "fournines"

@@ -10,7 +10,7 @@ from tempfile import TemporaryDirectory
 
 from lxml import etree
 
-from fournines.artifacts import cib
+from fournines.formats import cib
 
 from .test_rendered import GOLDEN
 

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from fournines.artifacts import cib
-from fournines.layers.membership.reach import REACHED
+from fournines.formats import cib
+from fournines.layers.pacemaker.reach import REACHED
 
 from .scheduler import MEMBERS, configuration, placed, set_attribute, simulate
 

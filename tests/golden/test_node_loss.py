@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from fournines.artifacts import cib
+from fournines.formats import cib
 
 from .scheduler import MEMBERS, configuration, placed, simulate
 

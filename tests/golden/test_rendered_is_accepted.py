@@ -11,7 +11,8 @@ from pathlib import Path
 import pytest
 import real_haproxy
 
-from fournines.artifacts import (
+from fournines.cluster.tls import authority
+from fournines.formats import (
     cib,
     corosync,
     drbd,
@@ -25,8 +26,7 @@ from fournines.artifacts import (
     sysctl,
     systemd,
 )
-from fournines.artifacts.ini import Dialect
-from fournines.cluster.tls import authority
+from fournines.formats.ini import Dialect
 
 from .test_rendered import EXAMPLES, GOLDEN
 

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from lxml import etree
 
-from fournines.artifacts import cib
+from fournines.formats import cib
 
 from .scheduler import configuration, placed, simulate
 

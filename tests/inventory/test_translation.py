@@ -14,10 +14,11 @@ from hypothesis import strategies as st
 from oslo_config import cfg
 from ruamel.yaml import YAML
 
-from fournines.api import initializing, load
+from fournines.api import load
 from fournines.errors import FourninesError
 from fournines.inventory.ansible import read_inventory
 from fournines.inventory.writer import Outline
+from fournines.operations import initializing
 
 HERE = Path(__file__).parent
 DNS = {f"ctl{number}.example.org": IPv4Address(f"10.20.1.{number}") for number in (1, 2, 3)}

@@ -8,12 +8,12 @@ from base64 import b64encode
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 
-from fournines.api.context import open_cluster
 from fournines.engine.compile import exchange
 from fournines.lab.lab import Lab
 from fournines.lab.process import Finished, run
 from fournines.layers import LAYERS
-from fournines.layers.resource_agents import AGENTS, shipped
+from fournines.layers.common.resource_agents import AGENTS, shipped
+from fournines.operations.context import open_cluster
 from lab.conftest import on
 from lab.controlplane import ControlPlane
 

@@ -11,9 +11,9 @@ from contextlib import closing, contextmanager
 from http.client import HTTPConnection
 
 from fournines.lab.network.bridges import fabric_socket
-from fournines.layers.api.records import DRILL_PROJECT, DRILL_SECRET, DRILL_USER
-from fournines.layers.api.services import nova
-from fournines.layers.api.settings import IDENTITY_PORT
+from fournines.layers.openstack.services import nova
+from fournines.layers.openstack.services.keystone.records import DRILL_PROJECT, DRILL_SECRET, DRILL_USER
+from fournines.layers.openstack.settings import IDENTITY_PORT
 from lab.controlplane import ControlPlane
 
 

@@ -7,8 +7,8 @@ from collections.abc import Iterable
 from types import TracebackType
 from typing import Self
 
-from fournines.layers.database import DRILL
-from fournines.layers.messaging.accounts import DRILL_ACCOUNT, DRILL_VHOST
+from fournines.layers.mariadb import DRILL
+from fournines.layers.rabbitmq.accounts import DRILL_ACCOUNT, DRILL_VHOST
 from lab.amqp_load import AmqpLoad
 from lab.conftest import TIMEOUT_S, eventually
 from lab.controlplane import ControlPlane

@@ -5,9 +5,9 @@ from __future__ import annotations
 import json
 from pathlib import Path
 
-from fournines.api.context import open_cluster
 from fournines.cluster.tls import pem
 from fournines.lab.process import Finished, run
+from fournines.operations.context import open_cluster
 from lab.conftest import on
 from lab.controlplane import ControlPlane
 

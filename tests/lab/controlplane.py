@@ -15,7 +15,6 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-from fournines.api.context import open_cluster
 from fournines.cluster.identity import identity_file
 from fournines.cluster.secrets import open_store
 from fournines.drills.analysis.evaluate import HEALTHY_AGAIN
@@ -24,8 +23,9 @@ from fournines.errors import CommandFailed
 from fournines.lab.drivers.driver import Power
 from fournines.lab.lab import Lab
 from fournines.lab.paths import Paths
-from fournines.layers import tls
 from fournines.layers.ceph.artifacts import OSD_FILE
+from fournines.layers.common import tls
+from fournines.operations.context import open_cluster
 from lab.conftest import on
 from lab.journals import save_journals
 from lab.saturation import starved_requests

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from urllib.parse import unquote
 
-from fournines.layers import backends
+from fournines.layers.common import backends
 from lab.cloud import BOOT_ID, create_instance, host_of, in_guest, openstack
 from lab.compute_rights import VIP, client
 from lab.conftest import eventually

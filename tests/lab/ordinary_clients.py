@@ -6,9 +6,9 @@ import json
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from fournines.api.context import open_cluster
 from fournines.lab.process import run
-from fournines.layers import tls
+from fournines.layers.common import tls
+from fournines.operations.context import open_cluster
 from lab.controlplane import ControlPlane
 
 SCRIPT = Path(__file__).with_name("ordinary_clients_on_node.py").read_text()

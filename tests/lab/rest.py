@@ -10,7 +10,7 @@ from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass
 from typing import Any
 
-from fournines.api.context import open_cluster
+from fournines.operations.context import open_cluster
 from lab.conftest import connect
 from lab.controlplane import ControlPlane
 

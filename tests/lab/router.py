@@ -9,8 +9,8 @@ from dataclasses import dataclass
 
 from fournines.errors import CommandFailed
 from fournines.lab.lab import Lab
-from fournines.layers.api.records import ADMIN, ADMIN_PROJECT, ADMIN_SECRET
-from fournines.layers.api.settings import DOMAIN, IDENTITY_PORT
+from fournines.layers.openstack.services.keystone.records import ADMIN, ADMIN_PROJECT, ADMIN_SECRET
+from fournines.layers.openstack.settings import DOMAIN, IDENTITY_PORT
 from lab.conftest import connect, on
 from lab.controlplane import ControlPlane
 

@@ -8,13 +8,13 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager
 
-from fournines.api.context import open_cluster
 from fournines.lab.lab import Lab
 from fournines.lab.process import run
-from fournines.layers.api.records import DRILL_PROJECT, DRILL_SECRET, DRILL_USER
-from fournines.layers.api.services.glance import IMAGES
-from fournines.layers.api.services.glance import PORT as GLANCE
-from fournines.layers.api.settings import IDENTITY_PORT
+from fournines.layers.openstack.services.glance import IMAGES
+from fournines.layers.openstack.services.glance import PORT as GLANCE
+from fournines.layers.openstack.services.keystone.records import DRILL_PROJECT, DRILL_SECRET, DRILL_USER
+from fournines.layers.openstack.settings import IDENTITY_PORT
+from fournines.operations.context import open_cluster
 from lab.conftest import connect
 from lab.controlplane import ControlPlane
 

@@ -10,9 +10,9 @@ from contextlib import ExitStack, closing
 
 import pymysql
 
-from fournines.api.context import open_cluster
-from fournines.layers import backends
-from fournines.layers.database import DRILL
+from fournines.layers.common import backends
+from fournines.layers.mariadb import DRILL
+from fournines.operations.context import open_cluster
 from lab.conftest import connect
 from lab.slow_upload import api_client, api_request, new_image
 

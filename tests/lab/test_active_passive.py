@@ -11,10 +11,10 @@ from collections.abc import Sequence
 
 import pytest
 
-from fournines.api.connection import Via, leave, transports_of
-from fournines.api.context import open_cluster
 from fournines.drills.observe.node_sampler import COROSYNC
 from fournines.drills.observe.sampling import sampling
+from fournines.operations.connection import Via, leave, transports_of
+from fournines.operations.context import open_cluster
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane, one_at_a_time
 

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from fournines.api.context import open_cluster
+from fournines.operations.context import open_cluster
 from lab.cloud import create_instance, in_guest, openstack
 from lab.conftest import on
 from lab.controlplane import EXAMPLE, ControlPlane, up_and_applied

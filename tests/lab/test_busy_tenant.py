@@ -8,9 +8,9 @@ from statistics import median
 
 import pytest
 
-from fournines.api.context import open_cluster
 from fournines.lab.network.bridges import segments
 from fournines.lab.process import run
+from fournines.operations.context import open_cluster
 from lab.api_load import User, loops, seconds
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane

@@ -11,12 +11,12 @@ from functools import partial
 import pytest
 
 from fournines import api
-from fournines.api.operations import certificates
-from fournines.api.operations.operation import Operation, Steps
 from fournines.cluster.needs import TLS_AUTHORITY
 from fournines.cluster.tls import authority, pem
-from fournines.layers import tls
-from fournines.layers.api.records import DRILL_SECRET
+from fournines.layers.common import tls
+from fournines.layers.openstack.services.keystone.records import DRILL_SECRET
+from fournines.operations.operation import Operation, Steps
+from fournines.operations.rotate import certificates
 from lab.background import repeating
 from lab.conftest import on
 from lab.controlplane import ControlPlane

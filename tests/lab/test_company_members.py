@@ -9,8 +9,8 @@ from functools import partial
 
 import pytest
 
-from fournines.api.context import open_cluster
 from fournines.lab.client import client_argv
+from fournines.operations.context import open_cluster
 from lab.controlplane import EXAMPLE, ControlPlane, up_and_applied
 from lab.optional_services.client import client, eventually
 from lab.rest import BARBICAN, HEAT, KEYSTONE, OPENID, PASSWORD, Cloud, User, new_member

@@ -6,10 +6,11 @@ import re
 
 import pytest
 
-from fournines.api.context import open_cluster
 from fournines.engine.compile import exchange
 from fournines.lab.process import Finished
-from fournines.layers import LAYERS, backends, tls
+from fournines.layers import LAYERS
+from fournines.layers.common import backends, tls
+from fournines.operations.context import open_cluster
 from lab.compute_rights import CHASSIS, CONTROLLER, OTHER_COMPUTE, PLACES, QEMU, attempt, client, identities
 from lab.conftest import on
 from lab.controlplane import ControlPlane

@@ -6,8 +6,8 @@ import json
 
 import pytest
 
-from fournines.layers import backends
-from fournines.layers.compute import migration
+from fournines.layers.common import backends
+from fournines.layers.nova_compute import migration
 from lab.ceph import ceph
 from lab.cloud import create_instance, openstack, writing_instance
 from lab.compute_rights import CHASSIS, CONTROLLER, OTHER_COMPUTE, QEMU, attempt, client, identities

@@ -7,7 +7,7 @@ import time
 
 import pytest
 
-from fournines.api.context import open_cluster
+from fournines.operations.context import open_cluster
 from lab.cloud import create_instance, in_guest, openstack
 from lab.conftest import on
 from lab.controlplane import ControlPlane

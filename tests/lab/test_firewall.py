@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from fournines.api.context import open_cluster
-from fournines.layers.firewall import UNIT
+from fournines.layers.nftables import UNIT
+from fournines.operations.context import open_cluster
 from lab.conftest import on
 from lab.controlplane import ControlPlane
 from lab.exposure import SSH, answering, listening, stranger, without_ssh

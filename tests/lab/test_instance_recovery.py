@@ -11,7 +11,7 @@ import pytest
 
 from fournines.drills.analysis.evaluate import HEALTHY_AGAIN
 from fournines.drills.checkers.instances import MOVES, RUNS_ONCE
-from fournines.layers.instances.artifacts import BANS
+from fournines.layers.pacemaker_remote.artifacts import BANS
 from lab.cloud import BOOT_ID, host_of, in_guest, openstack
 from lab.conftest import on
 from lab.controlplane import ControlPlane

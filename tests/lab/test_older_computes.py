@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from fournines.layers import backends
+from fournines.layers.common import backends
 from lab.ceph import assert_runs_the_locked_release
 from lab.cloud import create_instance, in_guest, writing_instance
 from lab.conftest import on

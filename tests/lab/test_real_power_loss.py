@@ -6,7 +6,7 @@ import os
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from fournines.layers.api.services.glance import PORT as GLANCE
+from fournines.layers.openstack.services.glance import PORT as GLANCE
 from lab.controlplane import DEPLOY_TIMEOUT_S, EXAMPLE, changed, only_machines
 from lab.slow_upload import api_client, api_request, new_image
 from lab.stalls import VIP

@@ -8,7 +8,7 @@ import re
 import pytest
 
 from fournines.drills.model.settings import AMQP
-from fournines.layers.messaging.artifacts import DATADIR
+from fournines.layers.rabbitmq.artifacts import DATADIR
 from lab.agents_on_node import given, in_maintenance, runs_the_real_service
 from lab.both_loads import BothLoads, lose_all_power
 from lab.conftest import eventually, on

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import pytest
 
-from fournines.api.context import open_cluster
 from fournines.engine.compile import exchange
 from fournines.layers import LAYERS
-from fournines.layers.network.artifacts import AGENTS as NETWORK_AGENTS
-from fournines.layers.network.artifacts import CONFIG
+from fournines.layers.linuxbridge.artifacts import AGENTS as NETWORK_AGENTS
+from fournines.layers.linuxbridge.artifacts import CONFIG
+from fournines.operations.context import open_cluster
 from lab.agents_on_node import given, in_maintenance, runs_the_real_service
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane

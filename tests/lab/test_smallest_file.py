@@ -8,8 +8,8 @@ from collections.abc import Iterator
 import pytest
 
 from fournines.lab.paths import Paths
-from fournines.layers.api.services import scratch
 from fournines.layers.backup import copies, schedule
+from fournines.layers.openstack import scratch
 from lab.cloud import create_instance, in_guest, openstack
 from lab.conftest import on
 from lab.controlplane import DEPLOY_TIMEOUT_S, ControlPlane, removed_afterwards

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from fournines.api.context import open_cluster
+from fournines.operations.context import open_cluster
 from lab.conftest import on
 from lab.controlplane import ControlPlane, removed_afterwards
 from lab.slow_upload import api_client, api_request, new_image

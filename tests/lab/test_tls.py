@@ -9,8 +9,8 @@ from http.client import HTTPConnection, HTTPException
 
 import pytest
 
-from fournines.layers import tls
-from fournines.layers.api.records import DRILL_SECRET, DRILL_USER
+from fournines.layers.common import tls
+from fournines.layers.openstack.services.keystone.records import DRILL_SECRET, DRILL_USER
 from lab.background import repeating
 from lab.conftest import connect
 from lab.controlplane import EXAMPLE, up_and_applied

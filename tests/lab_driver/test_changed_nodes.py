@@ -8,12 +8,12 @@ from pathlib import Path
 
 import pytest
 
-from fournines.api.connection import Via
-from fournines.api.context import load
-from fournines.api.operations.lab_nodes import predates_lab
 from fournines.lab import keys
 from fournines.lab.layout import Driver, Layout, Made, read_layout, write_layout
 from fournines.lab.paths import LabPaths, Paths
+from fournines.operations.connection import Via
+from fournines.operations.context import load
+from fournines.operations.nodes.lab_nodes import predates_lab
 from lab_cluster import small_cluster
 
 MADE = Made(Driver.NSPAWN, {}, {})

@@ -14,7 +14,7 @@ from fournines.cluster.timers import derive
 from fournines.cluster.topology import Cluster, Network, Node, Recovery, Vip
 from fournines.engine.compile import exchange
 from fournines.layers import LAYERS, SPECS
-from fournines.layers.layer import Site
+from fournines.layers.common.layer import Site
 from tls_cluster import cluster_file
 
 EXAMPLES = Path(__file__).parents[2] / "examples"

@@ -10,12 +10,12 @@ from pathlib import Path
 
 import pytest
 
-from fournines.api.context import open_cluster
 from fournines.blueprint.snapshot import Unreadable
 from fournines.cluster.topology import Stage
 from fournines.engine.compile import Blueprint
 from fournines.layers.etcd.encryption import parse_members
 from fournines.layers.ovn.health import parse_raft
+from fournines.operations.context import open_cluster
 
 EXAMPLE = Path(__file__).parents[2] / "examples" / "cloud.yaml"
 SERVER, BROKER = "/etc/mysql/mariadb.conf.d/99-fournines.cnf", "/etc/rabbitmq/rabbitmq.conf"

@@ -6,16 +6,16 @@ from pathlib import Path
 
 import pytest
 
-from fournines.api.context import open_cluster
-from fournines.artifacts import ini
 from fournines.blueprint.snapshot import Absent, Gone, Snapshot, Unreadable
 from fournines.errors import ClusterFileError
-from fournines.layers.api import cloud
-from fournines.layers.api import health as api_health
-from fournines.layers.api.services import nova
+from fournines.formats import ini
+from fournines.layers.common.service_registry import Registered
 from fournines.layers.etcd.health import parse_status
+from fournines.layers.openstack import cloud
+from fournines.layers.openstack import health as api_health
+from fournines.layers.openstack.services import nova
 from fournines.layers.ovn.health import parse_busiest_gateway, parse_raft
-from fournines.layers.service_registry import Registered
+from fournines.operations.context import open_cluster
 
 EXAMPLE = Path(__file__).parents[2] / "examples" / "cloud.yaml"
 CONTROLLERS = ("ctl1", "ctl2", "ctl3")

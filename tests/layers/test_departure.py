@@ -13,10 +13,6 @@ from pathlib import Path
 
 import pytest
 
-from fournines.api.context import Opened, _placeholder, load
-from fournines.api.operations import members
-from fournines.api.operations.operation import Context
-from fournines.api.operations.shutdown import stop_services
 from fournines.blueprint.operation import Work
 from fournines.blueprint.requests import Run
 from fournines.blueprint.snapshot import Absent, Snapshot
@@ -25,18 +21,22 @@ from fournines.engine import graph
 from fournines.engine.compile import Blueprint, compile, exchange
 from fournines.engine.observe import consulted, consulted_by
 from fournines.layers import LAYERS
-from fournines.layers.api.lifecycle import departure as api
 from fournines.layers.ceph import lost_osds
-from fournines.layers.departure import Departure
+from fournines.layers.common.departure import Departure
+from fournines.layers.common.layer import Site
 from fournines.layers.etcd import departure as etcd
 from fournines.layers.etcd import joining
 from fournines.layers.etcd.health import STATUS, EtcdStatus
-from fournines.layers.images import departure as bricks
-from fournines.layers.images import health as images
-from fournines.layers.images import procedures
-from fournines.layers.layer import Site
-from fournines.layers.messaging import departure as messaging
-from fournines.layers.messaging.health import BROKER, Broker
+from fournines.layers.glusterfs import departure as bricks
+from fournines.layers.glusterfs import health as images
+from fournines.layers.glusterfs import procedures
+from fournines.layers.openstack.lifecycle import departure as api
+from fournines.layers.rabbitmq import departure as messaging
+from fournines.layers.rabbitmq.health import BROKER, Broker
+from fournines.operations.context import Opened, _placeholder, load
+from fournines.operations.nodes import members
+from fournines.operations.nodes.shutdown import stop_services
+from fournines.operations.operation import Context
 
 EXAMPLES = Path(__file__).parents[2] / "examples"
 

@@ -7,15 +7,15 @@ from pathlib import Path
 
 import pytest
 
-from fournines.api.context import load
-from fournines.api.operations import maintenance
-from fournines.api.operations.operation import Context
 from fournines.audit.spof.model import model_of
 from fournines.blueprint.operation import Work
 from fournines.blueprint.steps import On, Step
 from fournines.layers import LAYERS
-from fournines.layers.layer import Site
-from fournines.layers.lifecycle import Drain, Forget, Lifecycle, Prepare, Reset, Restore, Resume, Skip
+from fournines.layers.common.layer import Site
+from fournines.layers.common.lifecycle import Drain, Forget, Lifecycle, Prepare, Reset, Restore, Resume, Skip
+from fournines.operations.context import load
+from fournines.operations.nodes import maintenance
+from fournines.operations.operation import Context
 from store_cluster import idle
 
 EXAMPLES = Path(__file__).parents[2] / "examples"

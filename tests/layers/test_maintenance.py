@@ -7,8 +7,6 @@ from pathlib import Path
 import pytest
 
 from fournines import api
-from fournines.api.operations import maintenance, staging
-from fournines.api.operations.operation import Context
 from fournines.blueprint import drained
 from fournines.blueprint.snapshot import Snapshot
 from fournines.engine import graph
@@ -16,8 +14,11 @@ from fournines.engine.observe import consulted
 from fournines.engine.planner import make_plan
 from fournines.engine.verify import verify_one
 from fournines.findings import Severity
-from fournines.layers.loadbalancer import health
+from fournines.layers.haproxy import health
 from fournines.layers.ovn.maintenance import parse_routers
+from fournines.operations import staging
+from fournines.operations.nodes import maintenance
+from fournines.operations.operation import Context
 
 EXAMPLES = Path(__file__).parents[2] / "examples"
 

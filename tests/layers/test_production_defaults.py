@@ -11,20 +11,21 @@ from xml.etree import ElementTree
 
 import pytest
 
-from fournines.api.context import open_cluster
-from fournines.artifacts import ini
 from fournines.blueprint.snapshot import Snapshot, Unreadable
 from fournines.cluster.rules import advice
 from fournines.engine import graph
 from fournines.engine.planner import make_plan
 from fournines.engine.steps.desired_state import PACKAGES
 from fournines.errors import ClusterFileError
-from fournines.layers.api.housekeeping import name_servers, purge
-from fournines.layers.config import replaced_options
+from fournines.formats import ini
+from fournines.layers.common.config import replaced_options
+from fournines.layers.common.retired_units import parse_running
+from fournines.layers.common.shipped_library import script
 from fournines.layers.host import disks
+from fournines.layers.openstack.housekeeping import purge
+from fournines.layers.openstack.services.neutron import name_servers
 from fournines.layers.ovn import uplinks
-from fournines.layers.retired_units import parse_running
-from fournines.layers.shipped_library import script
+from fournines.operations.context import open_cluster
 
 EXAMPLE = Path(__file__).parents[2] / "examples" / "cloud.yaml"
 CONTROLLERS = ("ctl1", "ctl2", "ctl3")
@@ -129,7 +130,7 @@ def run_purge(folder, *services, **env):
     (folder / "runuser").chmod(0o755)
     (folder / "calls").touch()
     done = subprocess.run(["sh", "-s", *(services or ("glance", "nova"))],
-                          input=script("api", purge.SCRIPT).content,
+                          input=script("openstack", purge.SCRIPT).content,
                           cwd=folder, env={"PATH": f"{folder}:{os.defpath}", **env}, check=False)
     return done.returncode, (folder / "calls").read_text().splitlines()
 

@@ -8,9 +8,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from fournines.layers.compute.restore import nova_database
-from fournines.layers.compute.restore.domains import Domain
-from fournines.layers.compute.restore.reconcile import (
+from fournines.layers.nova_compute.restore import nova_database
+from fournines.layers.nova_compute.restore.domains import Domain
+from fournines.layers.nova_compute.restore.reconcile import (
     POWER,
     Record,
     corrections,

@@ -32,5 +32,6 @@ def test_a_reference_by_text_is_found(source: str) -> None:
 
 
 def test_no_step_is_referred_to_by_its_text() -> None:
-    paths = [path for package in ("blueprint", "layers", "api") for path in (SOURCE / package).rglob("*.py")]
+    paths = [path for package in ("blueprint", "layers", "operations")
+             for path in (SOURCE / package).rglob("*.py")]
     assert [(path.name, text) for path in paths for text in references_by_text(path.read_text())] == []

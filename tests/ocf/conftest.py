@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from fournines.layers.resource_agents import shipped
+from fournines.layers.common.resource_agents import shipped
 from loopback import free_port
 
 HERE = Path(__file__).parent

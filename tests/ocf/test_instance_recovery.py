@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from fournines.layers.instances import artifacts
+from fournines.layers.pacemaker_remote import artifacts
 from fournines.ocf.agents import instance_recovery
 from fournines.ocf.agents.instance_recovery import AGENT
 

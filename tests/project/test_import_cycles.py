@@ -11,7 +11,7 @@ import pytest
 def test_the_modules_have_no_import_cycle():
     graph = grimp.build_graph("fournines", cache_dir=None)
     imports = {module: graph.find_modules_directly_imported_by(module) - {module} for module in graph.modules}
-    assert "fournines.layers.lifecycle" in imports["fournines.layers.layer"]
+    assert "fournines.layers.common.lifecycle" in imports["fournines.layers.common.layer"]
     try:
         TopologicalSorter(imports).prepare()
     except CycleError as error:

@@ -11,9 +11,9 @@ import pytest
 from ruamel.yaml import YAML
 
 from fournines import api
-from fournines.api.checking import check
 from fournines.cluster.schema import ClusterFile
 from fournines.errors import ClusterFileError
+from fournines.operations.checking import check
 from tls_cluster import write_site_files
 
 ROOT = Path(__file__).resolve().parents[2]

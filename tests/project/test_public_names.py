@@ -28,10 +28,10 @@ ERRORS = ("FourninesError ClusterFileError SuiteFileError Unwritable Unparsable 
           "LabUnavailable DrillError")
 # The attributes of results are public. The modules of their classes are not, so update those after a move.
 RESULTS = {
-    "api.checking.advisories:Advisories": "advisories",
-    "api.checking.wheel_cache:Filled": "cache wheels",
-    "api.credentials:Credentials": "environment clouds_yaml openrc",
-    "api.record.pulling:Pulled": "files",
+    "operations.checking.advisories:Advisories": "advisories",
+    "operations.checking.wheel_cache:Filled": "cache wheels",
+    "operations.credentials:Credentials": "environment clouds_yaml openrc",
+    "operations.record.pulling:Pulled": "files",
     "drills.analysis.result:Result": "verdict results",
     "engine.events:ApplyEnded": "outcome skipped_nodes",
     "engine.events:OperationEnded": "outcome",

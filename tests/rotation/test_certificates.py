@@ -14,7 +14,6 @@ from cryptography import x509
 from cli.test_apply import file as file
 from cli.test_apply import run
 from fournines import api
-from fournines.api.operations import certificates
 from fournines.blueprint.contribution import Contribution, Exchange
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.requests import Failed, Run, Unit
@@ -22,9 +21,11 @@ from fournines.cluster.needs import TLS_AUTHORITY
 from fournines.cluster.secrets import SecretStore
 from fournines.cluster.tls import authority, pem
 from fournines.engine.compile import compile
-from fournines.layers import LAYERS, tls
+from fournines.layers import LAYERS
+from fournines.layers.common import tls
+from fournines.layers.common.layer import Layer
 from fournines.layers.host import trust
-from fournines.layers.layer import Layer
+from fournines.operations.rotate import certificates
 from store_cluster import FRONT, FRONT_UNIT, NODES, READ_BY_RULES, STORE, World, front
 
 EXAMPLES = Path(__file__).parents[2] / "examples"

@@ -11,17 +11,17 @@ from pathlib import Path
 import pytest
 
 from fournines import api
-from fournines.api.context import _placeholder
-from fournines.api.operations.rotation import service_accounts
-from fournines.artifacts import rabbitmq
 from fournines.cluster.needs import SecretKind
 from fournines.cluster.rotation import SECRET, Accounts, Login, Rotation, Stage
 from fournines.engine.compile import compile, exchange
+from fournines.formats import rabbitmq
 from fournines.layers import LAYERS
-from fournines.layers.api import records
-from fournines.layers.database import procedures
-from fournines.layers.layer import Site
-from fournines.layers.messaging.accounts import site_definitions
+from fournines.layers.common.layer import Site
+from fournines.layers.mariadb import procedures
+from fournines.layers.openstack.services.keystone import records
+from fournines.layers.rabbitmq.accounts import site_definitions
+from fournines.operations.context import _placeholder
+from fournines.operations.rotate.rotation import service_accounts
 
 EXAMPLES = Path(__file__).parents[2] / "examples"
 NAMES = ("everything", "three-node-active-passive-zed")

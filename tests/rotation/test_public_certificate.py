@@ -14,10 +14,10 @@ from fournines.blueprint.contribution import Contribution, Exchange
 from fournines.blueprint.requests import NODE_PYTHON, Run
 from fournines.blueprint.steps import files_of
 from fournines.cluster.tls import authority, pem
-from fournines.layers import tls
-from fournines.layers.api.spec import ApiSpec
-from fournines.layers.layer import Layer
-from fournines.layers.loadbalancer import tls_config
+from fournines.layers.common import tls
+from fournines.layers.common.layer import Layer
+from fournines.layers.haproxy import tls_config
+from fournines.layers.openstack.spec import ApiSpec
 from store_cluster import FRONT, NODES, READ_BY_RULES, STORE, World
 
 COMMAND = ("rotate", "public-certificate")

@@ -10,12 +10,12 @@ import pytest
 from cli.test_apply import file as file
 from cli.test_apply import run
 from fournines import api
-from fournines.api.operations.rotation import FIXED_ACCOUNTS, fixed_accounts
 from fournines.blueprint.contribution import Exchange, SecretKind, SecretNeed
 from fournines.blueprint.files import NodeFile
 from fournines.cli.operations.rotate import FixedAccounts
-from fournines.layers.api import records
-from fournines.layers.database.artifacts import ACCOUNTS_SCRIPT, SST_SECRET
+from fournines.layers.mariadb.artifacts import ACCOUNTS_SCRIPT, SST_SECRET
+from fournines.layers.openstack.services.keystone import records
+from fournines.operations.rotate.rotation import FIXED_ACCOUNTS, fixed_accounts
 from rotation.test_password_stages import blueprint, sites
 from rotation.test_rotate_keys import Killed
 from store_cluster import FRONT, NODES, STORE, World, front
@@ -33,7 +33,7 @@ def opened(file: Path, world: World, monkeypatch: pytest.MonkeyPatch) -> api.Ope
     asked = Exchange(secrets=tuple(SecretNeed(name, SecretKind.PASSWORD) for name in NAMES))
     layers = (STORE, replace(FRONT, exchange=lambda cluster, timers: asked, contribute=with_passwords))
     monkeypatch.setattr("fournines.layers.LAYERS", layers)
-    monkeypatch.setattr("fournines.api.operations.rotation.LAYERS", layers)
+    monkeypatch.setattr("fournines.operations.rotate.rotation.LAYERS", layers)
     assert run("apply") == 0
     world.changes()
     return api.load(file)
@@ -69,7 +69,7 @@ def test_a_killed_run_is_finished_with_the_same_passwords(opened, world):
         raise Killed
 
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("fournines.api.operations.running.apply_connected", die)
+        patch.setattr("fournines.operations.running.apply_connected", die)
         with pytest.raises(Killed):
             run("rotate", "accounts", "--yes")
     stored = [opened.store().get(name) for name in NAMES]
@@ -90,7 +90,7 @@ def test_running_members_get_the_sst_password_before_any_restart(opened, world, 
 
     layers = (STORE, replace(FRONT, exchange=lambda cluster, timers: asked, contribute=with_sst))
     monkeypatch.setattr("fournines.layers.LAYERS", layers)
-    monkeypatch.setattr("fournines.api.operations.rotation.LAYERS", layers)
+    monkeypatch.setattr("fournines.operations.rotate.rotation.LAYERS", layers)
     assert run("apply") == 0
     world.events.clear()
     for node in world.nodes.values():

@@ -10,8 +10,8 @@ import pytest
 from cli.test_apply import file as file
 from cli.test_apply import run
 from fournines import api, layers
-from fournines.api.operations import administrator
 from fournines.blueprint.requests import Failed, Run
+from fournines.operations.rotate import administrator
 
 EXAMPLE = Path(__file__).parents[2] / "examples" / "three-controllers.yaml"
 REAL = {"LAYERS": layers.LAYERS, "SPECS": layers.SPECS}

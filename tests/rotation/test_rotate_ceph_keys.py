@@ -10,14 +10,14 @@ from xml.etree.ElementTree import fromstring
 import pytest
 
 from fournines import api
-from fournines.api.operations import ceph_rotation
-from fournines.api.operations.operation import Apply, Context, Local
-from fournines.api.operations.staging import work_of
 from fournines.blueprint.snapshot import Gone, Snapshot
 from fournines.errors import Refused
-from fournines.layers import backends
-from fournines.layers.compute import ceph_keys
-from fournines.layers.compute.restore.domains import Domain
+from fournines.layers.common import backends
+from fournines.layers.nova_compute import ceph_keys
+from fournines.layers.nova_compute.restore.domains import Domain
+from fournines.operations.operation import Apply, Context, Local
+from fournines.operations.rotate import ceph_rotation
+from fournines.operations.staging import work_of
 from rotation.test_password_stages import EXAMPLES
 
 KEY = "ceph.client.nova"

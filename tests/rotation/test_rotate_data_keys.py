@@ -12,16 +12,16 @@ import pytest
 from cli.test_apply import file as file
 from cli.test_apply import run
 from fournines import api
-from fournines.api.operations import running
 from fournines.blueprint.contribution import Exchange, SecretKind, SecretNeed
 from fournines.blueprint.files import NodeFile, digest
 from fournines.blueprint.requests import Failed, Run, RunInUnit, WriteFile
 from fournines.cli.operations.rotate import KeyOwner
 from fournines.cluster.fernet import FernetKeys, former_of
 from fournines.cluster.secrets import fernet_key
-from fournines.layers.api import credential_keys
-from fournines.layers.api.data_keys import BARBICAN, DATA_KEYS, KEYSTONE, DataKeys
-from fournines.layers.api.services import keystone
+from fournines.layers.openstack.data_keys import BARBICAN, DATA_KEYS, KEYSTONE, DataKeys
+from fournines.layers.openstack.services import keystone
+from fournines.layers.openstack.services.keystone import credential_keys
+from fournines.operations import running
 from rotation.test_rotate_keys import Killed
 from store_cluster import FRONT, NODES, STORE, World, front
 
@@ -107,7 +107,7 @@ def is_about_keys(request: object) -> bool:
 def cloud(file: Path, world: World, monkeypatch: pytest.MonkeyPatch) -> Cloud:
     layer = replace(FRONT, exchange=lambda cluster, timers: Exchange(secrets=NEEDS), contribute=with_keys)
     monkeypatch.setattr("fournines.layers.LAYERS", (STORE, layer))
-    monkeypatch.setattr("fournines.layers.api.settings.own_database", lambda *_: {})
+    monkeypatch.setattr("fournines.layers.openstack.settings.own_database", lambda *_: {})
     cloud = Cloud(api.load(file), world)
     for name, node in world.nodes.items():
         node.script(is_about_keys, partial(cloud.answer, name))
@@ -192,7 +192,7 @@ def test_no_round_begins_until_every_node_has_the_last_ones_keys(cloud):
 
 
 def test_a_key_stays_if_the_command_succeeds_and_leaves_a_row(cloud, monkeypatch, capsys):
-    monkeypatch.setattr("fournines.layers.api.data_keys._COUNT_S", 0.1)
+    monkeypatch.setattr("fournines.layers.openstack.data_keys._COUNT_S", 0.1)
     cloud.world.nodes["ctl1"].script(lambda request: "rewrap_pkek" in request.describe(), {})
     assert run(*ROTATE) == 1
     assert "row-1" in "".join(capsys.readouterr())
@@ -205,7 +205,7 @@ def test_no_key_is_promoted_without_proof(cloud, monkeypatch, capsys):
         return running.ActionOutcome.PARTIAL
 
     former = cloud.every_key()
-    monkeypatch.setattr("fournines.api.operations.staging.run_steps", skipped)
+    monkeypatch.setattr("fournines.operations.staging.run_steps", skipped)
     first = cloud.world.nodes["ctl1"]
     first.script(lambda request: BARBICAN.query in request.describe(), Failed("timed out"))
     assert run(*ROTATE) == 1

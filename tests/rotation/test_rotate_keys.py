@@ -14,9 +14,9 @@ from fournines.blueprint.contribution import Contribution, Exchange, SecretKind,
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.requests import Failed
 from fournines.cluster.secrets import SecretStore
-from fournines.layers import tls
-from fournines.layers.api.services.keystone import FERNET_SECRET
-from fournines.layers.layer import Layer
+from fournines.layers.common import tls
+from fournines.layers.common.layer import Layer
+from fournines.layers.openstack.services.keystone import FERNET_SECRET
 from store_cluster import ACCOUNT, FRONT, NODES, READ_BY_RULES, STORE, World, front
 
 KEYS = "/etc/front.keys"

@@ -13,13 +13,14 @@ from cli.test_apply import file as file
 from cli.test_apply import run
 from fake_compute import add_compute
 from fournines import api
-from fournines.api.operations import node_rotation, running
 from fournines.blueprint.contribution import Exchange, SecretKind, SecretNeed, SqlAccount
 from fournines.blueprint.files import NodeFile
 from fournines.cluster.fernet import FernetKeys
 from fournines.cluster.secrets import generate
-from fournines.layers.api.services.keystone import FERNET_SECRET
-from fournines.layers.messaging import artifacts, cookie
+from fournines.layers.openstack.services.keystone import FERNET_SECRET
+from fournines.layers.rabbitmq import artifacts, cookie
+from fournines.operations import running
+from fournines.operations.rotate import node_rotation
 from rotation.test_password_stages import EXAMPLES, sites
 from rotation.test_rotate_keys import Killed
 from store_cluster import FRONT, NODES, STORE, World, front
@@ -46,7 +47,7 @@ def opened(file: Path, world: World, monkeypatch: pytest.MonkeyPatch) -> api.Ope
     monkeypatch.setattr("fournines.layers.LAYERS", (
         STORE, replace(FRONT, exchange=lambda cluster, timers: asked, contribute=with_secrets)))
     add_compute(file, world, monkeypatch, derived)
-    monkeypatch.setattr("fournines.api.operations.rotation.LAYERS", fournines.layers.LAYERS)
+    monkeypatch.setattr("fournines.operations.rotate.rotation.LAYERS", fournines.layers.LAYERS)
     for node in world.nodes.values():
         node.script(lambda request: "set_cookie" in request.describe(), {"rc": 0, "stdout": "", "stderr": ""})
     world.changes()

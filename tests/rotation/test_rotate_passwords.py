@@ -11,14 +11,14 @@ import pytest
 from cli.test_apply import file as file
 from fake_compute import add_compute
 from fournines import api, cli
-from fournines.api.operations.rotation import rotate_passwords
-from fournines.api.operations.running import operate
 from fournines.blueprint.contribution import Exchange, SecretKind, SecretNeed, SqlAccount
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.requests import Failed
 from fournines.cluster.rotation import SECRET, Rotation
 from fournines.cluster.secrets import SecretStore
 from fournines.errors import Refused
+from fournines.operations.rotate.rotation import rotate_passwords
+from fournines.operations.running import operate
 from store_cluster import FRONT, FRONT_UNIT, NODES, STORE, World, front
 
 NAME, LOGIN, ACCEPTED = "front.database", "/etc/front.conf", "/etc/front.accepted"
@@ -38,7 +38,7 @@ def opened(file: Path, world: World, monkeypatch: pytest.MonkeyPatch) -> api.Ope
                      secrets=(SecretNeed(NAME, SecretKind.PASSWORD),))
     layers = (STORE, replace(FRONT, exchange=lambda cluster, timers: asked, contribute=with_account))
     monkeypatch.setattr("fournines.layers.LAYERS", layers)
-    monkeypatch.setattr("fournines.api.operations.rotation.LAYERS", layers)
+    monkeypatch.setattr("fournines.operations.rotate.rotation.LAYERS", layers)
     opened = api.load(file)
     assert api.apply(opened).outcome == "done"
     world.events.clear()

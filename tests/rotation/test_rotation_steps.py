@@ -9,18 +9,18 @@ from pathlib import Path
 import pytest
 
 from fournines import api
-from fournines.api.context import _placeholder
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.running_config import Configuration, changed, parse_configuration
 from fournines.blueprint.snapshot import Absent, Snapshot
 from fournines.engine.compile import exchange
 from fournines.layers import LAYERS
-from fournines.layers.database.node import sql_accounts
-from fournines.layers.layer import Site
-from fournines.layers.membership import authkey
-from fournines.layers.messaging import account_steps
-from fournines.layers.messaging.accounts import site_definitions
-from fournines.layers.messaging.health import BROKER, Broker
+from fournines.layers.common.layer import Site
+from fournines.layers.mariadb.node import sql_accounts
+from fournines.layers.pacemaker import authkey
+from fournines.layers.rabbitmq import account_steps
+from fournines.layers.rabbitmq.accounts import site_definitions
+from fournines.layers.rabbitmq.health import BROKER, Broker
+from fournines.operations.context import _placeholder
 
 
 @pytest.fixture(scope="module")

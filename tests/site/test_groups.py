@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 
 from fournines import layers
-from fournines.api.checking import check, with_lines
 from fournines.cluster.changes.compare import compare
 from fournines.cluster.file import version_of
+from fournines.operations.checking import check, with_lines
 
 COMPUTES = ("roles: [compute]", "groups: [a]")
 RATIO = "config: {nova: {DEFAULT: {cpu_allocation_ratio: %s}}}"

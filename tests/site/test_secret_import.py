@@ -9,7 +9,7 @@ import re
 import pytest
 
 from fournines import cli
-from fournines.api import secret_import
+from fournines.operations import secret_import
 
 KOLLA = """\
 ---

@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 from ruamel.yaml import YAML
 
-from fournines.artifacts import ini
 from fournines.cluster.config.policies import is_rule
 from fournines.engine.diff import masked_diff
 from fournines.errors import SecretsError
+from fournines.formats import ini
 
 NOVA, COMPUTE = "/etc/nova/nova.conf", "/etc/nova/nova-compute.conf"
 ML2 = "/etc/neutron/plugins/ml2/ml2_conf.ini"

@@ -7,7 +7,7 @@ import re
 import pytest
 
 from fournines.blueprint.snapshot import Snapshot
-from fournines.layers import tls
+from fournines.layers.common import tls
 from fournines.layers.host import health
 
 INTERNAL = "internal: 10.1.0.100", "internal: {address: 10.1.0.100, fqdn: api.example.org}"

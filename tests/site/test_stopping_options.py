@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from fournines import api
-from fournines.api.initializing import from_inventory
+from fournines.operations.initializing import from_inventory
 
 
 def nova(text):

@@ -13,11 +13,11 @@ from fournines import api
 from fournines.blueprint.snapshot import Snapshot
 from fournines.blueprint.steps import files_of
 from fournines.errors import ClusterFileError
-from fournines.layers.api.lifecycle.unmovable import unmovable
-from fournines.layers.api.node import api_records, nova_host
-from fournines.layers.compute import host_preparation, spare_capacity
-from fournines.layers.config import options_in
-from fournines.layers.service_registry import USAGE
+from fournines.layers.common.config import options_in
+from fournines.layers.common.service_registry import USAGE
+from fournines.layers.nova_compute import host_preparation, spare_capacity
+from fournines.layers.openstack.node import api_records, nova_host
+from fournines.layers.openstack.services.nova.unmovable import unmovable
 
 EXAMPLE = Path(__file__).parents[2] / "examples" / "sites" / "typical.yaml"
 

@@ -7,12 +7,12 @@ from pathlib import Path
 import pytest
 
 from fournines import api
-from fournines.api.context import _placeholder
 from fournines.engine import graph
 from fournines.engine.compile import compile, exchange
 from fournines.layers import LAYERS
-from fournines.layers.api.lifecycle import rolling_upgrade
-from fournines.layers.layer import Site
+from fournines.layers.common.layer import Site
+from fournines.layers.openstack.lifecycle import rolling_upgrade
+from fournines.operations.context import _placeholder
 
 
 @pytest.fixture(scope="module")

@@ -12,17 +12,18 @@ import pytest
 
 from cli.test_apply import run
 from fournines import api
-from fournines.api.context import Opened
-from fournines.api.operations import release_upgrade
-from fournines.api.record.releases import RECORD, daemons
 from fournines.blueprint.requests import Failed, Reply, Request, Run, RunInUnit, Unit, WriteFile
 from fournines.engine.compile import Blueprint
 from fournines.engine.environment import install, wheels
 from fournines.engine.steps.desired_state import UnitUp
 from fournines.errors import FourninesError
 from fournines.lab.paths import Paths
-from fournines.layers.api import health, records
-from fournines.nodes.fake import FakeFile, FakeNode, FakeUnit
+from fournines.layers.openstack import health
+from fournines.layers.openstack.services.keystone import records
+from fournines.operations.context import Opened
+from fournines.operations.record.releases import RECORD, daemons
+from fournines.operations.upgrading import release_upgrade
+from fournines.transport.fake import FakeFile, FakeNode, FakeUnit
 
 CLOUD = (Path(__file__).parents[2] / "examples" / "cloud.yaml").read_text().replace("2026.2", "2025.1")
 CONTROLLERS, COMPUTES = ("ctl1", "ctl2", "ctl3"), ("cmp1", "cmp2")
@@ -121,13 +122,14 @@ def cloud(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Cloud:
                     lambda request, name=name: made.answer(name, request))
     compiled = Opened.blueprint
     monkeypatch.setattr(Opened, "blueprint", lambda *arguments: without_services(compiled(*arguments)))
-    monkeypatch.setattr("fournines.nodes.pipe.PipeNode", lambda transport: made.nodes[transport.name])
-    monkeypatch.setattr("fournines.api.applying.is_real", lambda *_: False)
-    monkeypatch.setattr("fournines.api.operations.running.is_real", lambda *_: False)
-    monkeypatch.setattr("fournines.api.inspecting.is_real", lambda *_: False)
-    monkeypatch.setattr("fournines.api.context.Paths", lambda: Paths(labs=tmp_path / "labs"))
+    monkeypatch.setattr("fournines.transport.pipe.PipeNode", lambda transport: made.nodes[transport.name])
+    monkeypatch.setattr("fournines.operations.applying.is_real", lambda *_: False)
+    monkeypatch.setattr("fournines.operations.running.is_real", lambda *_: False)
+    monkeypatch.setattr("fournines.operations.inspecting.is_real", lambda *_: False)
+    monkeypatch.setattr("fournines.operations.context.Paths", lambda: Paths(labs=tmp_path / "labs"))
     monkeypatch.setattr(release_upgrade, "_backup", backup)
-    monkeypatch.setattr("fournines.api.operations.ceph_upgrade.stages", no_stages)   # the nodes run no Ceph
+    # The nodes run no Ceph.
+    monkeypatch.setattr("fournines.operations.upgrading.ceph_upgrade.stages", no_stages)
     monkeypatch.setattr(wheels, "fetch", nothing)
     monkeypatch.setattr(wheels, "as_file", lambda wheel, folder: WriteFile(f"{folder}/{wheel.name}", b""))
     monkeypatch.setenv("HOME", str(tmp_path / "home"))

@@ -12,13 +12,13 @@ from cli.test_apply import file as file
 from cli.test_apply import run
 from fake_compute import add_compute
 from fournines import api
-from fournines.api.operations.operation import Context, Steps
-from fournines.api.operations.upgrade import _Turn, _turn
 from fournines.blueprint.operation import Work
 from fournines.blueprint.requests import Failed, Reply, Request, Run, RunInUnit
-from fournines.layers.layer import Site
-from fournines.layers.lifecycle import Upgrade
-from fournines.nodes.fake import FakeUnit
+from fournines.layers.common.layer import Site
+from fournines.layers.common.lifecycle import Upgrade
+from fournines.operations.operation import Context, Steps
+from fournines.operations.upgrading.upgrade import _Turn, _turn
+from fournines.transport.fake import FakeUnit
 from maintenance_cluster import HOST, Boots
 from maintenance_cluster import boots as boots
 from store_cluster import FRONT, FRONT_UNIT, NODES, STORE, STORE_UNIT, idle
@@ -58,7 +58,7 @@ class Apt:
 
 @pytest.fixture
 def apt(boots: Boots, monkeypatch: pytest.MonkeyPatch) -> Apt:
-    monkeypatch.setattr("fournines.api.operations.upgrade.LAYERS", (HOST, STORE, FRONT))
+    monkeypatch.setattr("fournines.operations.upgrading.upgrade.LAYERS", (HOST, STORE, FRONT))
     apt = Apt(boots)
     for name, node in boots.world.nodes.items():
         node.script(lambda request: isinstance(request, Run | RunInUnit) and request.argv[0] == "python3",

@@ -7,7 +7,7 @@ A test that takes the fixture ``sandbox`` runs once for each release that has a 
         sandbox.insert("cinder.services", host="ctl1", deleted=0)
         assert sandbox.sql("SELECT host FROM cinder.services") == [("ctl1",)]
         sandbox.run("cinder-manage", "db", "version", user="cinder")
-        sandbox.python("from fournines.layers.api.node import cinder_work; cinder_work.Cinder()")
+        sandbox.python("from fournines.layers.openstack.node import cinder_work; cinder_work.Cinder()")
 
 * ``python`` runs the release's Python, and ``run`` any program, such as ``nova-manage`` or ``mariadb``. Our
   source is in /source/fournines. The system's /usr/bin/python3 has PyMySQL, as on a controller.
@@ -27,7 +27,7 @@ from pathlib import Path
 
 import pytest
 
-from fournines.api.context import Opened, open_cluster
+from fournines.operations.context import Opened, open_cluster
 from upstream import images
 from upstream.sandbox import Sandbox, started
 

@@ -20,7 +20,7 @@ from fournines.lab.image import builder
 from fournines.lab.image.apt_sources import archives
 from fournines.lab.image.recipe import Recipe, recipe_for
 from fournines.lab.requirements import findings
-from fournines.layers.api.services import SERVICES, masakari, neutron
+from fournines.layers.openstack.services import SERVICES, masakari, neutron
 from upstream.sandbox import PASSWORD, started
 
 LOCKED = {each.release.name: each for each in PLATFORMS if each.release.environment}

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from fournines.layers.api.services import SERVICES
+from fournines.layers.openstack.services import SERVICES
 from upstream.sandbox import SOURCE
 
 _SERVICES = "|".join(service.name for service in SERVICES)
@@ -22,7 +22,7 @@ ANYWHERE = {"imports upstream's code": rf"(?m)^\s*(?:from|import) {_PACKAGES}[. 
 ON_NODES = {"has a client of the services' databases": r"import pymysql",
             "runs upstream's commands": r"-manage\""}
 # Zed has no lock, and the database layer's scripts read only MariaDB's own tables.
-EXEMPT = ("layers/zed/", "layers/database/")
+EXEMPT = ("layers/zed/", "layers/mariadb/")
 
 
 def dependency_of(name: str, text: str) -> str:
@@ -58,7 +58,7 @@ def test_every_listed_file_exists() -> None:
 @pytest.mark.parametrize(("text", "is_found"), [
     ("    from heat.api.aws import exception\n", True), ("import nova\n", True),
     ('db = importlib.import_module("cinder.db")', True), ('"SELECT id FROM nova_api.build_requests"', True),
-    ('run(["glance-manage", "db"])', True), ("from fournines.layers.api.services import nova\n", False),
+    ('run(["glance-manage", "db"])', True), ("from fournines.layers.openstack.services import nova\n", False),
     ('"""Rows from nova.conf."""', False)])
 def test_a_new_dependency_is_noticed(text: str, is_found: bool) -> None:
-    assert bool(dependency_of("layers/api/node/new.py", text)) == is_found
+    assert bool(dependency_of("layers/openstack/node/new.py", text)) == is_found

@@ -6,19 +6,19 @@ from dataclasses import dataclass, replace
 
 import pytest
 
-from fournines.api.context import Opened, _placeholder
 from fournines.blueprint.requests import RunInUnit
 from fournines.cluster.fernet import FernetKeys
 from fournines.cluster.secrets import fernet_key
 from fournines.engine.compile import exchange
 from fournines.layers import LAYERS
-from fournines.layers.api import data_keys
-from fournines.layers.api.data_keys import BARBICAN, KEYSTONE, DataKeys, OtherRows
-from fournines.layers.api.services import barbican, keystone
-from fournines.layers.layer import Site
+from fournines.layers.common.layer import Site
+from fournines.layers.openstack import data_keys
+from fournines.layers.openstack.data_keys import BARBICAN, KEYSTONE, DataKeys, OtherRows
+from fournines.layers.openstack.services import barbican, keystone
+from fournines.operations.context import Opened, _placeholder
 from upstream.sandbox import PASSWORD, Sandbox
 
-COVERS = ("layers/api/node/encrypted_rows.py", "layers/api/data_keys.py")
+COVERS = ("layers/openstack/node/encrypted_rows.py", "layers/openstack/data_keys.py")
 
 # Each program stores a value if it is given one, and otherwise prints what is stored.
 KEYSTONE_PROGRAM = """

@@ -7,19 +7,19 @@ import shlex
 
 import pytest
 
-from fournines.api.context import Opened
-from fournines.artifacts import ini
 from fournines.blueprint.files import NodeFile
-from fournines.layers.api.services import glance, heat, masakari, swift
-from fournines.layers.api.services.telemetry import aodh, ceilometer_agents, gnocchi
-from fournines.layers.api.services.variants import glance_rbd
+from fournines.formats import ini
+from fournines.layers.openstack.services import aodh, glance, gnocchi, heat, masakari, swift
+from fournines.layers.openstack.services.ceilometer import agents as ceilometer_agents
+from fournines.layers.openstack.services.glance import rbd as glance_rbd
 from fournines.layers.swift.artifacts import RINGS_SCRIPT
+from fournines.operations.context import Opened
 from upstream.sandbox import Sandbox
 
-COVERS = ("layers/api/node/aodh_ownership.py", "layers/api/node/heat_ec2token.py",
-          "layers/api/node/alarm_guard.py", "layers/api/node/glance_locations.py",
-          "layers/api/node/gnocchi_read_only.py",
-          "layers/api/node/masakari_evacuate.py", "layers/api/node/polling_guard",
+COVERS = ("layers/openstack/node/aodh_ownership.py", "layers/openstack/node/heat_ec2token.py",
+          "layers/openstack/node/alarm_guard.py", "layers/openstack/node/glance_locations.py",
+          "layers/openstack/node/gnocchi_read_only.py",
+          "layers/openstack/node/masakari_evacuate.py", "layers/openstack/node/polling_guard",
           "layers/swift/node/swift_default_quota.py", "layers/swift/node/swift_rings.py")
 # Nothing listens there.
 KEYSTONE = """

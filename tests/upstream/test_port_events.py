@@ -7,12 +7,12 @@ import uuid
 from collections.abc import Callable
 from contextlib import suppress
 
-from fournines.layers.api.services import neutron
+from fournines.layers.openstack.services import neutron
 from fournines.layers.ovn.node.repeat_port_events import LAST_POLL, POLL_S
 from lab.conftest import eventually
 from upstream.sandbox import Sandbox
 
-COVERS = ("layers/ovn/node/repeat_port_events.py", "layers/api/node/uwsgi_exit.py")
+COVERS = ("layers/ovn/node/repeat_port_events.py", "layers/openstack/node/uwsgi_exit.py")
 LOG, DEAD_WORKERS = "/tmp/neutron.log", 2000
 SETTINGS = """
 [DEFAULT]
@@ -85,7 +85,7 @@ def start_neutron(sandbox: Sandbox) -> None:
     sandbox.start("python", "-c", NOVA, log="/tmp/nova.log")
     sandbox.start("uwsgi", "--plugins=python3", "--http-socket=127.0.0.1:9696", f"--virtualenv={root}",
                   "--master", "--lazy-apps", "--enable-threads", "--need-app", "--die-on-term",
-                  "--skip-atexit-teardown", "--import=/source/fournines/layers/api/node/uwsgi_exit.py",
+                  "--skip-atexit-teardown", "--import=/source/fournines/layers/openstack/node/uwsgi_exit.py",
                   "--ini=/tmp/uwsgi.ini", "--pidfile=/tmp/uwsgi.pid", "--wsgi-file=/tmp/application.py",
                   f"--pyargv={' '.join(neutron.ARGUMENTS)}", log=LOG)
     eventually(lambda: "WSGI app 0" in sandbox.path(LOG).read_text(), "Neutron has started", 120)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from fournines.layers.api.services import SERVICES
+from fournines.layers.openstack.services import SERVICES
 from upstream.sandbox import Sandbox
 
 

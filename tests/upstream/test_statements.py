@@ -5,17 +5,17 @@ from __future__ import annotations
 import json
 from dataclasses import replace
 
-from fournines.api.operations.backup import instances
 from fournines.drills.observe import liveness
-from fournines.layers.api.lifecycle import departure
-from fournines.layers.compute.restore import nova_database, reconcile
-from fournines.layers.compute.restore.domains import Domain
-from fournines.layers.compute.restore.reconcile import Correction
-from fournines.layers.database.backup import CLIENT
+from fournines.layers.mariadb.backup import CLIENT
+from fournines.layers.nova_compute.restore import nova_database, reconcile
+from fournines.layers.nova_compute.restore.domains import Domain
+from fournines.layers.nova_compute.restore.reconcile import Correction
+from fournines.layers.openstack.lifecycle import departure
+from fournines.operations.backup import instances
 from upstream.sandbox import Sandbox
 
-COVERS = ("api/operations/backup/instances.py", "drills/observe/liveness.py",
-          "layers/api/lifecycle/departure.py", "layers/compute/restore/nova_database.py")
+COVERS = ("operations/backup/instances.py", "drills/observe/liveness.py",
+          "layers/openstack/lifecycle/departure.py", "layers/nova_compute/restore/nova_database.py")
 SERVER = "00000000-0000-0000-0000-000000000001"
 READ_WITH_NOVA = f"""
 import json

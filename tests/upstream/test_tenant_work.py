@@ -7,18 +7,22 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from fournines.api.operations import repair
 from fournines.blueprint.snapshot import Snapshot
-from fournines.layers.api.node import work_watchdog
-from fournines.layers.api.services import chosen
-from fournines.layers.api.services.work import cinder
-from fournines.layers.api.tenant_work import facts, idleness, pauses, watchdog
-from fournines.layers.compute.restore.domains import Domain
 from fournines.layers.node import heat_stacks
-from layers.api.optional import cloud, content
+from fournines.layers.nova_compute.restore.domains import Domain
+from fournines.layers.openstack.node import work_watchdog
+from fournines.layers.openstack.services import chosen
+from fournines.layers.openstack.services.cinder import work as cinder
+from fournines.layers.openstack.tenant_work import facts, idleness, pauses, watchdog
+from fournines.operations import repair
+from layers.openstack.optional import cloud, content
 from upstream.sandbox import SOCKET
 
-COVERS = ("layers/api/services/work/", "layers/api/tenant_work/", "layers/api/node/work_watchdog.py",
+COVERS = ("layers/openstack/services/cinder/work.py", "layers/openstack/services/designate/work.py",
+          "layers/openstack/services/glance/work.py", "layers/openstack/services/heat/work.py",
+          "layers/openstack/services/neutron/work.py", "layers/openstack/services/nova/work.py",
+          "layers/openstack/services/octavia/work.py", "layers/openstack/tenant_work/",
+          "layers/openstack/node/work_watchdog.py",
           "layers/node/heat_stacks.py")
 OLD = datetime.now(UTC).replace(tzinfo=None, microsecond=0) - timedelta(hours=7)
 

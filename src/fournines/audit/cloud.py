@@ -8,10 +8,10 @@ from datetime import datetime
 from functools import cached_property
 from typing import TypeVar
 
-from fournines.artifacts import ini
-from fournines.artifacts.document import Entry
 from fournines.errors import Unparsable
 from fournines.findings import Place
+from fournines.formats import ini
+from fournines.formats.document import Entry
 
 D = TypeVar("D")
 

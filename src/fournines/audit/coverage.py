@@ -7,9 +7,9 @@ from collections import Counter
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from fournines.artifacts import crm
-from fournines.artifacts.pacemaker import Configuration
 from fournines.audit.cloud import Cloud, File, Skipped, Unread
+from fournines.audit.parsers import crm
+from fournines.formats.pacemaker import Configuration
 
 _CONTEXT = ("enabled-unit", "hosts", "packages", "systemd-units")
 """Kinds that only inform the rules about other files."""

@@ -13,11 +13,11 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 
-from fournines.artifacts.pacemaker import Configuration
 from fournines.audit.change import Draft, Remove
 from fournines.audit.cloud import Cloud, File
 from fournines.audit.evaluate import Audit, Violation, evaluate
 from fournines.audit.formats import read
+from fournines.formats.pacemaker import Configuration
 
 _SECRET = re.compile(r"(?i)passw|passphrase|pass\b|secret|cookie|token_?key|_auth\b|auth_|://[^/\s:@]*:[^@\s]+@")
 

@@ -7,46 +7,48 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 from typing import TypeAlias
 
-from fournines.artifacts import (
+from fournines.audit.cloud import Enabled, Entries, File, Ignore, Pipeline, Wsgi
+from fournines.audit.layouts import BESIDE_ETC as BESIDE_ETC
+from fournines.audit.layouts import inner_path
+from fournines.audit.parsers import (
     ceph_conf,
     certificate,
-    cib,
     clock,
-    corosync,
     crm,
     crm_mon,
-    drbd,
     drbd_proc,
     drbd_status,
-    environment,
-    erlang,
     etcd,
     fstab,
-    haproxy,
-    hosts,
-    ini,
-    keepalived,
     memcached,
     ovn,
     packages,
     pcs,
     proxysql,
-    rabbitmq,
     secret_file,
-    settings_file,
     shell,
     sysconfig,
-    sysctl,
-    systemd,
     systemd_state,
     wsrep_status,
 )
-from fournines.artifacts.document import Complain, Entry, numbered
-from fournines.artifacts.ini import Dialect
-from fournines.audit.cloud import Enabled, Entries, File, Ignore, Pipeline, Wsgi
-from fournines.audit.layouts import BESIDE_ETC as BESIDE_ETC
-from fournines.audit.layouts import inner_path
 from fournines.errors import Unparsable
+from fournines.formats import (
+    cib,
+    corosync,
+    drbd,
+    environment,
+    erlang,
+    haproxy,
+    hosts,
+    ini,
+    keepalived,
+    rabbitmq,
+    settings_file,
+    sysctl,
+    systemd,
+)
+from fournines.formats.document import Complain, Entry, numbered
+from fournines.formats.ini import Dialect
 
 Reader: TypeAlias = Callable[[str, Complain], object]
 

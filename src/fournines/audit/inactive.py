@@ -12,10 +12,10 @@ import re
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass, replace
 
-from fournines.artifacts import crm, systemd_state
-from fournines.artifacts.pacemaker import Configuration
 from fournines.audit.cloud import Asleep, Cloud, Enabled, File
 from fournines.audit.formats import SERVICES, project_of
+from fournines.audit.parsers import crm, systemd_state
+from fournines.formats.pacemaker import Configuration
 
 _ELSEWHERE = re.compile(r"(?:docker|podman|containerd|crio|cri-o|kubelet|k3s|lxc|lxd|incus|snap\.|devstack|"
                         r"supervisor|tripleo_).*")

@@ -21,7 +21,7 @@ from fournines.audit.layouts import BESIDE_ETC, GENERATED
 from fournines.audit.skipping import without_unused
 from fournines.blueprint.requests import Failed, ReadTree, Reply, Run
 from fournines.errors import Unreachable
-from fournines.nodes.node import Node
+from fournines.transport.node import Node
 
 PATHS = ("/etc", *BESIDE_ETC, *GENERATED)
 TIMEOUT_S = 60.0

@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
-from fournines.artifacts import crm, drbd, haproxy, ini, keepalived
 from fournines.audit.cloud import File
+from fournines.audit.parsers import crm
+from fournines.formats import drbd, haproxy, ini, keepalived
 
 
 def assigned(files: Sequence[tuple[File, str]]) -> list[File]:

@@ -9,9 +9,9 @@ from __future__ import annotations
 from dataclasses import dataclass
 from itertools import pairwise, product
 
-from fournines.artifacts.pacemaker import Resources
 from fournines.blueprint.predicate import Either, Not, OnEvery
 from fournines.blueprint.resources import Runs
+from fournines.formats.pacemaker import Resources
 
 
 @dataclass(frozen=True, slots=True)

@@ -11,21 +11,21 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from fournines.artifacts.pacemaker import Clone as Clone  # re-exported for the layers
-from fournines.artifacts.pacemaker import Colocation as Colocation
-from fournines.artifacts.pacemaker import Group as Group
-from fournines.artifacts.pacemaker import Location as Location
-from fournines.artifacts.pacemaker import Operation as Operation
-from fournines.artifacts.pacemaker import Order as Order
-from fournines.artifacts.pacemaker import Preference as Preference
-from fournines.artifacts.pacemaker import Primitive as Primitive
-from fournines.artifacts.pacemaker import Resources as Resources
-from fournines.artifacts.pacemaker import Restriction as Restriction
 from fournines.blueprint.predicate import Evaluation, OnExactly
 from fournines.blueprint.snapshot import Absent, Gone, Snapshot
 from fournines.blueprint.steps import late_start_of
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
+from fournines.formats.pacemaker import Clone as Clone  # re-exported for the layers
+from fournines.formats.pacemaker import Colocation as Colocation
+from fournines.formats.pacemaker import Group as Group
+from fournines.formats.pacemaker import Location as Location
+from fournines.formats.pacemaker import Operation as Operation
+from fournines.formats.pacemaker import Order as Order
+from fournines.formats.pacemaker import Preference as Preference
+from fournines.formats.pacemaker import Primitive as Primitive
+from fournines.formats.pacemaker import Resources as Resources
+from fournines.formats.pacemaker import Restriction as Restriction
 
 RESOURCES: Final = "membership.resources"
 """The probe of each node's view of the resources. Its value is a ``Placements``."""

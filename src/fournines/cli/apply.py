@@ -9,9 +9,6 @@ from typing import Annotated
 
 import typer
 
-from fournines.api import inspecting
-from fournines.api.connection import Via
-from fournines.api.context import open_cluster
 from fournines.cli.operations import rotate
 from fournines.cli.options import (
     FILE_HELP,
@@ -26,6 +23,9 @@ from fournines.cli.options import (
     Yes,
     open_for_restarts,
 )
+from fournines.operations import inspecting
+from fournines.operations.connection import Via
+from fournines.operations.context import open_cluster
 
 rotating = typer.Typer(no_args_is_help=True, help="Rotate keys, passwords and certificates.")
 
@@ -76,8 +76,8 @@ def plan(
     elif plan.exit_code == 0:   # the usual case, in which loading Rich would only cost time
         print(f"nothing to do: {plan.cluster} is as its file says")
     else:
+        from fournines.console import screen
         from fournines.report.cluster.plan_view import show_plan
-        from fournines.report.console import screen
 
         show_plan(screen(), plan, raw=verbose, details=details)
         if out is not None:

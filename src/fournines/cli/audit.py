@@ -10,13 +10,13 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from fournines.api.auditing import cluster_files, collect_cloud, read_baseline, without_gc
-from fournines.api.connection import Via
-from fournines.api.context import open_cluster
-from fournines.api.reporting import write_text
 from fournines.cli.options import Json, SshConfig, ViaOption
 from fournines.errors import FourninesError
 from fournines.findings import Severity
+from fournines.operations.auditing import cluster_files, collect_cloud, read_baseline, without_gc
+from fournines.operations.connection import Via
+from fournines.operations.context import open_cluster
+from fournines.operations.drill.reporting import write_text
 
 if TYPE_CHECKING:
     from fournines.audit.cloud import Cloud
@@ -85,8 +85,8 @@ def audit(
     """
     from fournines.audit.baseline import with_baseline
     from fournines.audit.evaluate import evaluate
-    from fournines.report.audit.findings_view import show_audit, summary
-    from fournines.report.console import plain_screen
+    from fournines.audit.views.findings_view import show_audit, summary
+    from fournines.console import plain_screen
 
     if baseline is not None and (explain or spof or picture or timing):
         raise FourninesError("--baseline applies only to findings",
@@ -109,11 +109,11 @@ def audit(
             return _recovery_times(cloud, as_json, verbose)
         found = with_baseline(evaluate(cloud), known)
     if sarif is not None:
-        from fournines.report.audit.sarif import sarif_of
+        from fournines.audit.views.sarif import sarif_of
 
         write_text(sarif, json.dumps(sarif_of(found), indent=1) + "\n")
     if junit is not None:
-        from fournines.report.audit.junit import audit_junit
+        from fournines.audit.views.junit import audit_junit
 
         write_text(junit, audit_junit(found, fail_on))
     if fix:
@@ -146,9 +146,9 @@ def _recovery_times(cloud: Cloud, as_json: bool, verbose: bool) -> int:
     from fournines.audit.coverage import coverage_of
     from fournines.audit.timing.analysis import recovery_times
     from fournines.audit.timing.chain import Standing
-    from fournines.report.audit.findings_view import coverage_lines
-    from fournines.report.audit.timing_view import show_recovery_times
-    from fournines.report.console import plain_screen
+    from fournines.audit.views.findings_view import coverage_lines
+    from fournines.audit.views.timing_view import show_recovery_times
+    from fournines.console import plain_screen
 
     found = recovery_times(cloud)
     if as_json:
@@ -162,7 +162,7 @@ def _recovery_times(cloud: Cloud, as_json: bool, verbose: bool) -> int:
 
 def _corrections(cloud: Cloud, found: Audit, paths: Sequence[Path], live: bool, as_json: bool) -> None:
     from fournines.audit.fixing import fixes
-    from fournines.report.audit.fix_view import fixes_text
+    from fournines.audit.views.fix_view import fixes_text
 
     if cluster_files(paths) and not live:
         raise FourninesError("--fix cannot correct files that are rendered from a cluster file",
@@ -174,9 +174,9 @@ def _corrections(cloud: Cloud, found: Audit, paths: Sequence[Path], live: bool, 
 def _weak_points(paths: Sequence[Path], as_json: bool, drawn: Path | None) -> int:
     """Exit code 1 if there is a single point of failure."""
     from fournines.audit.spof.analysis import weak_points
-    from fournines.report.audit.spof_picture import picture
-    from fournines.report.audit.spof_view import show_weak_points
-    from fournines.report.console import plain_screen
+    from fournines.audit.views.spof_picture import picture
+    from fournines.audit.views.spof_view import show_weak_points
+    from fournines.console import plain_screen
 
     if len(paths) != 1 or not cluster_files(paths):
         raise FourninesError("--spof needs exactly one cluster file",
@@ -195,8 +195,8 @@ def _weak_points(paths: Sequence[Path], as_json: bool, drawn: Path | None) -> in
 def _explain(name: str) -> None:
     import fournines.audit.rules  # noqa: F401  registers the rules
     from fournines.audit.rule import RULES
-    from fournines.report.audit.findings_view import show_rule
-    from fournines.report.console import screen
+    from fournines.audit.views.findings_view import show_rule
+    from fournines.console import screen
 
     rule = RULES.get(name.upper())
     if rule is None:

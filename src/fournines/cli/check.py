@@ -12,16 +12,16 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from fournines.api import checking
-from fournines.api.context import DEFAULT_FILE, Opened, open_cluster
 from fournines.blueprint.node_names import name_list
 from fournines.cli.options import File, Json, MaybeFile
 from fournines.cluster.topology import CONTROLLER
 from fournines.errors import ClusterFileError, FourninesError
 from fournines.findings import Finding, Severity
+from fournines.operations import checking
+from fournines.operations.context import DEFAULT_FILE, Opened, open_cluster
 
 if TYPE_CHECKING:
-    from fournines.api.checking.advisories import Advisories
+    from fournines.operations.checking.advisories import Advisories
 
 OSV_URL = "https://api.osv.dev"
 
@@ -116,14 +116,14 @@ def render(
         raise ClusterFileError(checking.with_lines(opened.file, problem.findings)) from None
     nodes = _chosen(blueprint.nodes, node)
     if out is not None:
-        from fournines.api.rendering import write_files
+        from fournines.operations.rendering import write_files
 
         print(f"{write_files(blueprint, node, out)} files in {out}")
     elif as_json:
         print(json.dumps({name: {item.path: item.content.decode(errors="replace")
                                  for item in blueprint.files[name]} for name in nodes}, indent=1))
     else:
-        from fournines.report.console import plain_screen, show_files
+        from fournines.console import plain_screen, show_files
 
         show_files(plain_screen(), {name: blueprint.files[name] for name in nodes})
     return 0
@@ -146,9 +146,9 @@ def advisories(
 
     Examples: `fournines advisories cluster.yaml` · `fournines advisories --osv --json`
     """
-    from fournines.api.checking import advisories as assessing
-    from fournines.api.checking.exposure import Status
     from fournines.cluster.wheels import URL_PATTERN
+    from fournines.operations.checking import advisories as assessing
+    from fournines.operations.checking.exposure import Status
 
     if osv_url and not re.fullmatch(URL_PATTERN, osv_url, re.ASCII):
         raise FourninesError("--osv-url is not a URL without a login", hint=f"write one such as {OSV_URL}")
@@ -181,7 +181,7 @@ def fetch_wheels(
 
     Examples: `fournines fetch-wheels cluster.yaml` · `fournines fetch-wheels cluster.yaml --all`
     """
-    from fournines.api.checking import wheel_cache
+    from fournines.operations.checking import wheel_cache
 
     filled = wheel_cache.fetch_wheels(open_cluster(file), everything=everything,
                                       on_notice=lambda note: print(f"note: {note}", file=sys.stderr))
@@ -200,8 +200,8 @@ def fetch_wheels(
 def _show_advisories(result: Advisories) -> None:
     from rich.table import Table
 
-    from fournines.api.checking.exposure import Status
-    from fournines.report.console import BAD, DOUBTFUL, GOOD, QUIET, STRONG, line, screen
+    from fournines.console import BAD, DOUBTFUL, GOOD, QUIET, STRONG, line, screen
+    from fournines.operations.checking.exposure import Status
 
     if not result.is_locked:
         print(f"release {result.release} comes from Debian's packages, so Fournines has no list for it. "
@@ -230,8 +230,8 @@ def _show_good(opened: Opened, warnings: Sequence[Finding]) -> None:
 
     cluster, good = opened.cluster, "good"
     if warnings:
+        from fournines.console import count, screen
         from fournines.report.cluster.tables import show_findings
-        from fournines.report.console import count, screen
 
         located = zip(warnings, checking.with_lines(opened.file, warnings), strict=True)
         show_findings(screen(), (replace(each, detail=f"{each.detail} at {placed.where}".strip())
@@ -252,8 +252,8 @@ def _nodes_by_role(opened: Opened) -> str:
 
 def _explain(opened: Opened, as_json: bool) -> None:
     from fournines.cluster.timers import explain, explain_chains
+    from fournines.console import screen
     from fournines.report.cluster.tables import show_timers
-    from fournines.report.console import screen
 
     rows, chains = explain(opened.timers), explain_chains(opened.timers)
     if as_json:

@@ -9,9 +9,9 @@ from typing import Annotated
 
 import typer
 
-from fournines.api.context import open_cluster
-from fournines.api.credentials import Format, Interface, admin_credentials, save_credentials
 from fournines.cli.options import MaybeFile
+from fournines.operations.context import open_cluster
+from fournines.operations.credentials import Format, Interface, admin_credentials, save_credentials
 
 
 def add_to(app: typer.Typer) -> None:

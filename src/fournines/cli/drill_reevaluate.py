@@ -41,7 +41,7 @@ def drill_reevaluate(
     from fournines.drills.run.series import run_folders
     from fournines.drills.store.reader import read_result
     from fournines.drills.store.reevaluate import reevaluate
-    from fournines.report.drill.reevaluation import Reevaluation, show_reevaluation
+    from fournines.drills.views.reevaluation import Reevaluation, show_reevaluation
 
     found = [Reevaluation(read_result(path) if _has_verdict(path) else None, reevaluate(path))
              for path in _completed(list(run_folders(runs)))]
@@ -52,7 +52,7 @@ def drill_reevaluate(
         print(json.dumps({"verdict": verdict.as_data(), "runs": [each.as_data() for each in found]},
                          indent=1))
     else:
-        from fournines.report.console import screen
+        from fournines.console import screen
 
         for each in found:
             show_reevaluation(screen(), each)
@@ -78,9 +78,9 @@ def _has_verdict(path: Path) -> bool:
 
 def _replace(results: Sequence[Result]) -> None:
     """Write each run's verdict and report, and update its series."""
-    from fournines.api.reporting import leave_series_report
     from fournines.drills.run.series import is_series, read_series
     from fournines.drills.store.writer import VERDICT, RunFolder
+    from fournines.operations.drill.reporting import leave_series_report
 
     of_series: dict[Path, list[Result]] = {}
     for result in results:

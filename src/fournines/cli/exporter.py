@@ -11,10 +11,10 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from fournines.api.connection import Via
-from fournines.api.context import open_cluster
 from fournines.cli.options import MaybeFile, SshConfig, ViaOption, duration
 from fournines.errors import FourninesError
+from fournines.operations.connection import Via
+from fournines.operations.context import open_cluster
 
 if TYPE_CHECKING:
     from fournines.report.cluster.poll import Poll
@@ -43,7 +43,7 @@ def exporter(file: MaybeFile = None,
 
     Examples: `fournines exporter` · `fournines exporter cluster.yaml --listen 0.0.0.0:9999 --interval 30s`
     """
-    from fournines.api.monitoring import polls, serving
+    from fournines.operations.monitoring import polls, serving
     from fournines.report.cluster.metrics import Metrics
 
     host, port = _address(listen)

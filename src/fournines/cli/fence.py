@@ -10,13 +10,13 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from fournines.api.connection import Via
-from fournines.api.context import open_cluster
 from fournines.cli.options import DryRun, Json, MaybeFile, SshConfig, Verbose, ViaOption, Yes, duration
+from fournines.operations.connection import Via
+from fournines.operations.context import open_cluster
 
 if TYPE_CHECKING:
-    from fournines.api.fence_test import LevelResult
-    from fournines.layers.membership.power_cycle import PowerCycles
+    from fournines.layers.pacemaker.power_cycle import PowerCycles
+    from fournines.operations.fence_test import LevelResult
 
 app = typer.Typer(no_args_is_help=True, help="Test the fencing devices with a real power cycle.")
 
@@ -42,8 +42,8 @@ def power_cycle(
 
     Examples: `fournines fence test node2` · `fournines fence test node2 cluster.yaml --yes --json`
     """
-    from fournines.api.fence_test import LevelFailed, fence_test, power_cycles
     from fournines.cli.operations.run import run_operation
+    from fournines.operations.fence_test import LevelFailed, fence_test, power_cycles
 
     wait_s, opened = duration("--wait", wait, "120m"), open_cluster(file)
     planned = power_cycles(opened, node)

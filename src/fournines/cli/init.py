@@ -10,11 +10,11 @@ from typing import Annotated
 
 import typer
 
-from fournines.api import initializing
-from fournines.api.context import DEFAULT_FILE
 from fournines.cli.options import Json
 from fournines.errors import FourninesError
 from fournines.findings import Finding
+from fournines.operations import initializing
+from fournines.operations.context import DEFAULT_FILE
 
 _SHORT, _LONG = 5, 12   # lines of a list
 

@@ -15,14 +15,14 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from fournines.api.checking import refuse_unsafe
-from fournines.api.connection import Via
-from fournines.api.context import Opened, labs_of, open_cluster
-from fournines.api.lab_settings import as_reached, for_lab, note_substitutes
 from fournines.bounded import read_limited
 from fournines.cli.options import ClusterOption, Json, JsonEvents, MaybeFile, Verbose
 from fournines.errors import FourninesError, LabUnavailable
 from fournines.limits import TEXT_BYTES
+from fournines.operations.checking import refuse_unsafe
+from fournines.operations.connection import Via
+from fournines.operations.context import Opened, labs_of, open_cluster
+from fournines.operations.lab_settings import as_reached, for_lab, note_substitutes
 
 if TYPE_CHECKING:
     from fournines.lab.drivers.driver import Machine
@@ -169,8 +169,8 @@ def status(file: MaybeFile = None, as_json: Json = False) -> int:
     if as_json:
         print(json.dumps(state.as_data(), indent=1))
         return 0
+    from fournines.console import screen
     from fournines.report.cluster.lab_view import show_lab
-    from fournines.report.console import screen
 
     show_lab(screen(), state)
     return 0
@@ -220,8 +220,8 @@ def run_client(command: Command, cluster: ClusterOption = None) -> int:
 
     Examples: `fournines lab run -- openstack image list` · `fournines lab run -- bash`
     """
-    from fournines.api.credentials import admin_environment, has_keystone
     from fournines.lab.client import exec_as_client
+    from fournines.operations.credentials import admin_environment, has_keystone
 
     opened = open_cluster(cluster)
     credentials: dict[str, str] = {}
@@ -259,9 +259,9 @@ def tempest(
     Examples: `fournines lab tempest` · `fournines lab tempest --regex tempest.scenario` ·
     `fournines lab tempest --list tests.lst`
     """
-    from fournines.api.credentials import admin_environment
     from fournines.lab.tempest.config import listed_tests
     from fournines.lab.tempest.runner import Options, run_tempest
+    from fournines.operations.credentials import admin_environment
 
     if test_list and not test_list.is_file():
         raise typer.BadParameter(f"there is no file {test_list}", param_hint="--list")

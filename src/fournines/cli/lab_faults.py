@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from fournines.api.context import open_cluster
 from fournines.cli.lab import MachineName, open_lab, open_machine
 from fournines.cli.options import ClusterOption, Json, duration
 from fournines.errors import FourninesError
+from fournines.operations.context import open_cluster
 
 if TYPE_CHECKING:
     from fournines.blueprint.volumes import MirroredVolume, SharedVolume
@@ -233,8 +233,8 @@ def bmc(what: Annotated[Bmc | None, typer.Argument(help="Start it, stop it, or s
         print(json.dumps({**asdict(status), "actions": [{**asdict(action), "at": action.at.isoformat()}
                                                         for action in actions]}, indent=1))
         return 0
+    from fournines.console import screen
     from fournines.report.cluster.lab_view import show_bmc
-    from fournines.report.console import screen
 
     show_bmc(screen(), status, actions)
     return 0

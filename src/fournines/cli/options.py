@@ -9,10 +9,10 @@ from typing import Annotated, TypeAlias
 
 import typer
 
-from fournines.api.connection import Via
-from fournines.api.context import Opened, open_cluster
 from fournines.cluster.notation import Wrong, parse_duration
 from fournines.errors import FourninesError, Refused
+from fournines.operations.connection import Via
+from fournines.operations.context import Opened, open_cluster
 
 FILE_HELP = "Cluster file. Default: that of the only running lab, else ./cluster.yaml."
 

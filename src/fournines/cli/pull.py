@@ -11,9 +11,9 @@ from typing import Annotated
 
 import typer
 
-from fournines.api.connection import Via
-from fournines.api.context import DEFAULT_FILE, file_or_new
 from fournines.cli.options import FILE_HELP, Json, SshConfig, ViaOption
+from fournines.operations.connection import Via
+from fournines.operations.context import DEFAULT_FILE, file_or_new
 
 _REMARKS = {"replaced": "yours is now {}", "differs": "left as it is; the applied one is {}",
             "newer": "left as it is; the next apply records it"}
@@ -39,7 +39,7 @@ def pull(
 
     Examples: `fournines pull` · `fournines pull prod.yaml --from admin@ctl1.example.net`
     """
-    from fournines.api.record import pulling
+    from fournines.operations.record import pulling
 
     done = pulling.pull((file or DEFAULT_FILE) if hosts else file_or_new(file), hosts or (), via=via,
                         ssh_config=ssh_config, on_notice=lambda note: print(f"note: {note}", file=sys.stderr))

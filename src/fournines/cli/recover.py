@@ -8,9 +8,10 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from fournines.api.connection import Via
-from fournines.api.context import open_cluster
-from fournines.api.recovery import (
+from fournines.cli.options import DryRun, Json, MaybeFile, SshConfig, ViaOption, Yes, confirm
+from fournines.operations.connection import Via
+from fournines.operations.context import open_cluster
+from fournines.operations.recovery import (
     plan_promotion,
     plan_split_brain_recovery,
     promote_survivor,
@@ -18,14 +19,13 @@ from fournines.api.recovery import (
     recover_split_brain,
     split_brain_recovery,
 )
-from fournines.cli.options import DryRun, Json, MaybeFile, SshConfig, ViaOption, Yes, confirm
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from fournines.api.context import Opened
-    from fournines.api.operations.operation import Operation
-    from fournines.layers.storage.split import Resolution
+    from fournines.layers.drbd.split import Resolution
+    from fournines.operations.context import Opened
+    from fournines.operations.operation import Operation
 
 app = typer.Typer(no_args_is_help=True,
                   help="Recover a DRBD volume manually, where that may lose data.")
@@ -80,7 +80,7 @@ def promote(
     Examples: `fournines recover promote mysql --node node1` ·
     `fournines recover promote mysql --node node1 cluster.yaml --yes --json`
     """
-    from fournines.layers.storage.split import identifiers
+    from fournines.layers.drbd.split import identifiers
 
     opened = open_cluster(file)
     planned = plan_promotion(opened, resource, node, via=via, ssh_config=ssh_config)
@@ -106,7 +106,7 @@ def _preview(opened: Opened, operation: Operation, as_json: bool, via: Via, ssh_
 
 
 def _show(planned: Resolution) -> None:
-    from fournines.layers.storage.split import identifiers
+    from fournines.layers.drbd.split import identifiers
 
     for node, side in planned.sides:
         what = "DISCARDED" if node == planned.loser else "kept"

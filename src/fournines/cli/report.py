@@ -9,11 +9,11 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from fournines.api.reporting import leave_series_report, write_report, write_text
 from fournines.cli.options import Json
+from fournines.operations.drill.reporting import leave_series_report, write_report, write_text
 
 if TYPE_CHECKING:
-    from fournines.report.drill.run_view import RunView
+    from fournines.drills.views.run_view import RunView
 
 
 def add_to(app: typer.Typer) -> None:
@@ -58,8 +58,8 @@ def report(
         raise typer.BadParameter("it applies only with --availability", param_hint="--cluster")
     from fournines.drills.run.series import is_series
     from fournines.drills.store.reader import read_run
-    from fournines.report.drill.junit import junit as as_junit
-    from fournines.report.drill.run_view import run_view
+    from fournines.drills.views.junit import junit as as_junit
+    from fournines.drills.views.run_view import run_view
 
     if len(runs) == 1 and is_series(runs[0]):
         return _series(runs[0], out, junit, as_json)
@@ -76,9 +76,9 @@ def report(
 
 
 def _availability(runs: Sequence[Path], cluster: Path | None, as_json: bool) -> int:
-    from fournines.api.availability import availability
+    from fournines.console import screen
+    from fournines.operations.drill.availability import availability
     from fournines.report.availability.view import show_estimate
-    from fournines.report.console import screen
 
     estimate = availability(runs, cluster)
     if as_json:
@@ -90,9 +90,9 @@ def _availability(runs: Sequence[Path], cluster: Path | None, as_json: bool) -> 
 
 def _series(folder: Path, out: Path | None, junit: Path | None, as_json: bool) -> int:
     from fournines.drills.run.series import read_series
-    from fournines.report.drill.junit import junit as as_junit
-    from fournines.report.drill.page import series_page
-    from fournines.report.drill.series_view import recorded_runs, series_view
+    from fournines.drills.views.junit import junit as as_junit
+    from fournines.drills.views.page import series_page
+    from fournines.drills.views.series_view import recorded_runs, series_view
 
     series = read_series(folder)
     view = series_view(series, recorded_runs(series))
@@ -113,18 +113,18 @@ def _series(folder: Path, out: Path | None, junit: Path | None, as_json: bool) -
 
 
 def _compare(views: Sequence[RunView], out: Path | None, as_json: bool) -> None:
-    from fournines.report.drill.comparison import compare
+    from fournines.drills.views.comparison import compare
 
     comparison = compare(views)
     if out is not None:
-        from fournines.report.drill.page import comparison_page
+        from fournines.drills.views.page import comparison_page
 
         write_text(out, comparison_page(comparison))
     if as_json:
         print(json.dumps(comparison.as_data(), indent=1))
         return
-    from fournines.report.console import screen
-    from fournines.report.drill.comparison_view import show_comparison
+    from fournines.console import screen
+    from fournines.drills.views.comparison_view import show_comparison
 
     show_comparison(screen(), comparison)
     if out is not None:

@@ -9,8 +9,8 @@ from typing import Annotated
 
 import typer
 
-from fournines.api.context import open_cluster
 from fournines.cli.options import File, Json
+from fournines.operations.context import open_cluster
 
 
 def add_to(app: typer.Typer) -> None:
@@ -36,7 +36,7 @@ def import_secrets(
     Examples: `fournines import-secrets cluster.yaml --from /etc/kolla/passwords.yml` ·
     `fournines import-secrets cluster.yaml --from secrets.yaml --dry-run`
     """
-    from fournines.api import secret_import
+    from fournines.operations import secret_import
 
     done = secret_import.import_secrets(open_cluster(file), source, replace=replace, dry_run=dry_run)
     if as_json:

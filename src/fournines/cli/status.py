@@ -15,12 +15,12 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 from typer.core import TyperCommand
 
-from fournines.api import inspecting
-from fournines.api.connection import Via
-from fournines.api.context import Opened, open_cluster
 from fournines.cli import exporter
 from fournines.cli.options import Json, MaybeFile, SshConfig, ViaOption, duration
 from fournines.errors import FourninesError
+from fournines.operations import inspecting
+from fournines.operations.connection import Via
+from fournines.operations.context import Opened, open_cluster
 
 if TYPE_CHECKING:
     from fournines.engine.status import Status
@@ -85,17 +85,17 @@ def status(file: MaybeFile = None, as_json: Json = False, via: ViaOption = Via.A
     if as_json:
         print(json.dumps(state.as_data(), indent=1))
     else:
+        from fournines.console import screen
         from fournines.report.cluster.tables import show_status
-        from fournines.report.console import screen
 
         show_status(screen(), state)
     return 0 if state.serves else 1
 
 
 def _watch(file: Path | None, interval_s: float, as_json: bool, via: Via, ssh_config: Path | None) -> int:
-    from fournines.api.monitoring import polls
+    from fournines.console import screen
+    from fournines.operations.monitoring import polls
     from fournines.report.cluster.watch_view import show_polls
-    from fournines.report.console import screen
 
     results = polls(open_cluster(file), interval_s, via=via, ssh_config=ssh_config)
     with exporter.until_signal():
@@ -150,8 +150,8 @@ def verify(file: MaybeFile = None,
                            "severity": item.invariant.severity, "because": item.evaluation.because,
                            "remedy": item.remedy} for item in checked], indent=1))
     else:
+        from fournines.console import screen
         from fournines.report.cluster.tables import show_checked
-        from fournines.report.console import screen
 
         show_checked(screen(), checked)
     return exit_code(checked)

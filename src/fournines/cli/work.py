@@ -11,16 +11,16 @@ from dataclasses import asdict
 from functools import partial
 from pathlib import Path
 
-from fournines.api.applying import apply
-from fournines.api.connection import Via, is_lab
-from fournines.api.context import Opened
-from fournines.api.credentials import has_keystone
-from fournines.api.record.changes import Unconfirmed
 from fournines.cli.options import confirm
 from fournines.engine.events import ApplyEnded, Event
 from fournines.engine.plan import Plan
 from fournines.errors import Interrupted, PlanStale
 from fournines.findings import Finding
+from fournines.operations.applying import apply
+from fournines.operations.connection import Via, is_lab
+from fournines.operations.context import Opened
+from fournines.operations.credentials import has_keystone
+from fournines.operations.record.changes import Unconfirmed
 
 EXIT_CODES = {"done": 0, "interrupted": Interrupted.exit_code}
 # The reader may be gone, as after Ctrl-C on `apply | tee` or when the terminal closes. That must not abandon
@@ -44,8 +44,8 @@ def bring_about(opened: Opened, via: Via, ssh_config: Path | None, *, as_json: b
         if plan is None or as_json or not overview or plan.blocking:
             return
         if reviewed is None or reviewed.waves != plan.waves:
+            from fournines.console import screen
             from fournines.report.cluster.plan_overview import show_overview
-            from fournines.report.console import screen
 
             with suppress(*READER_GONE):
                 show_overview(screen(), plan, warnings=False)   # they go to standard error

@@ -15,9 +15,9 @@ class Patch(StrEnum):
     GLANCE = "glance"       # layers/zed/node/glance_api.py
     KEYSTONE = "keystone"   # layers/zed/node/keystone_wsgi.py
     RABBITMQ = "rabbitmq"   # layers/zed/node/rabbitmq_code.erl, _commit.erl and _leaders.erl
-    CEILOMETER = "ceilometer"       # layers/api/node/ceilometer_polling.py
-    NOVA_COMPUTE = "nova-compute"   # layers/compute/node/nova_compute.py
-    OCTAVIA = "octavia"             # layers/api/node/octavia_providers.py
+    CEILOMETER = "ceilometer"       # layers/openstack/node/ceilometer_polling.py
+    NOVA_COMPUTE = "nova-compute"   # layers/nova_compute/node/nova_compute.py
+    OCTAVIA = "octavia"             # layers/openstack/node/octavia_providers.py
 
 
 @dataclass(frozen=True, slots=True)

@@ -42,7 +42,7 @@ from fournines.engine.plan import Action, Plan, PlannedStep
 from fournines.engine.verify import missing
 from fournines.engine.wait_healthy import check
 from fournines.errors import FourninesError, Interrupted, Refused
-from fournines.nodes.node import Node
+from fournines.transport.node import Node
 
 # Some conditions have no gate, such as an agent's next report. They take up to a minute, or two on a slow
 # host.

@@ -38,8 +38,8 @@ from fournines.engine.steps.service_steps import ServiceSteps, service_steps
 from fournines.engine.steps.step_order import ordered_steps, refuse_twice
 from fournines.errors import ClusterFileError
 from fournines.findings import Finding
-from fournines.layers import config, tls
-from fournines.layers.layer import Layer, Site
+from fournines.layers.common import config, tls
+from fournines.layers.common.layer import Layer, Site
 
 Item = TypeVar("Item")
 Stamps = Mapping[str, Mapping[str, NodeFile]]

@@ -42,7 +42,7 @@ from fournines.engine.steps.service_steps import writes
 from fournines.engine.verify import not_true
 from fournines.engine.wait import Movement, metering, wait_until
 from fournines.errors import FourninesError, GateTimeout, Interrupted, Refused, RequestFailed, Unreachable
-from fournines.nodes.node import Node
+from fournines.transport.node import Node
 
 Result = TypeVar("Result")
 Tell = Callable[[Event], None]

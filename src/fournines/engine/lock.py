@@ -1,6 +1,6 @@
 """A lock on the cluster's state directory, so that only one run uses it at a time.
 
-``nodes/lock.py`` excludes the runs from other directories.
+``transport/lock.py`` excludes the runs from other directories.
 """
 
 from __future__ import annotations

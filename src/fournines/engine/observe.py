@@ -12,7 +12,7 @@ from fournines.blueprint.requests import Failed, Reply, Request
 from fournines.blueprint.snapshot import Absent, Gone, Probe, Snapshot, combined
 from fournines.blueprint.steps import Step
 from fournines.errors import Unreachable
-from fournines.nodes.node import Node
+from fournines.transport.node import Node
 
 OBSERVE_TIMEOUT_S = 20.0
 LONGEST_REST_S = 0.25

@@ -11,7 +11,7 @@ from fournines.blueprint.predicate import Evaluation
 from fournines.blueprint.steps import Meter, Remaining
 from fournines.engine.observe import observe
 from fournines.errors import GateTimeout, Interrupted
-from fournines.nodes.node import Node
+from fournines.transport.node import Node
 
 FIRST_PAUSE_S = 0.1
 LONGEST_PAUSE_S = 1.0

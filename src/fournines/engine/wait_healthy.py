@@ -15,7 +15,7 @@ from fournines.engine.observe import consulted, observe_twice
 from fournines.engine.verify import Checked, first_missing, missing, verify
 from fournines.engine.wait import Progress, metering, wait_until
 from fournines.errors import GateTimeout
-from fournines.nodes.node import Node
+from fournines.transport.node import Node
 
 CHECKING_AGAIN = "the unmet invariants now hold; checking all again"
 

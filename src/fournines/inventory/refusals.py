@@ -24,7 +24,7 @@ from fournines.cluster.topology import Cluster, Node, Recovery, ServiceOption, V
 from fournines.distros import distros_with
 from fournines.inventory.deployment import ipv4
 from fournines.inventory.writer import Key, Outline
-from fournines.layers.api.spec import ApiSpec
+from fournines.layers.openstack.spec import ApiSpec
 
 
 def refused_settings(outline: Outline, directory: Path) -> list[Problem]:

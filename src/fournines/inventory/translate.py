@@ -18,7 +18,7 @@ from fournines.inventory.customizing import (
 from fournines.inventory.deployment import RELEASE, SERVICES, Deployment, ipv4
 from fournines.inventory.notes import Topic
 from fournines.inventory.writer import Outline
-from fournines.layers.api.services import descriptions
+from fournines.layers.openstack.services import descriptions
 
 
 def translate(deployment: Deployment, resolve: Resolver, directory: Path) -> Outline:

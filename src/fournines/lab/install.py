@@ -11,7 +11,7 @@ from fournines.lab.drivers import qemu, qemu_disks, shared_disk, uml_disk
 from fournines.lab.image import builder, rootfs
 from fournines.lab.layout import Driver, Layout
 from fournines.lab.paths import LabPaths, NodePaths
-from fournines.layers.api.services import scratch
+from fournines.layers.openstack import scratch
 
 
 def install(cluster: Cluster, node: Node, layout: Layout, images: Path, lab: LabPaths) -> None:

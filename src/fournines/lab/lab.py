@@ -36,7 +36,7 @@ from fournines.lab.network.bridges import Fabric, client_address, segments
 from fournines.lab.paths import Paths
 from fournines.lab.process import run
 from fournines.lab.requirements import demand, refuse_site_networks
-from fournines.layers.membership import fencing
+from fournines.layers.pacemaker import fencing
 
 BOOT_TIMEOUT_S = 300.0   # a container takes about a second on an idle host
 FENCING_TARGETS = 2      # how many recovery targets a reinstallation waits for the fencing of the former node

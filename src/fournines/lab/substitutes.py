@@ -10,11 +10,11 @@ from dataclasses import replace
 from ipaddress import IPv4Network
 
 from fournines.cluster.topology import Cluster
-from fournines.layers.api.settings import ApiSettings
 from fournines.layers.backup.spec import BackupSpec
 from fournines.layers.ceph.spec import CephSpec
-from fournines.layers.compute.spec import ComputeSpec
-from fournines.layers.firewall.spec import FirewallSpec
+from fournines.layers.nftables.spec import FirewallSpec
+from fournines.layers.nova_compute.spec import ComputeSpec
+from fournines.layers.openstack.settings import ApiSettings
 from fournines.layers.ovn.spec import OvnSpec
 from fournines.layers.swift.spec import SwiftSpec
 

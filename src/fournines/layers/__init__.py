@@ -6,33 +6,33 @@ from collections.abc import Mapping
 from typing import Final
 
 from fournines.layers import (
-    api,
     backup,
-    cache,
     ceph,
-    compute,
-    database,
+    drbd,
     etcd,
-    firewall,
+    glusterfs,
+    haproxy,
     host,
-    images,
-    instances,
-    loadbalancer,
-    membership,
-    messaging,
-    network,
+    linuxbridge,
+    mariadb,
+    memcached,
+    nftables,
+    nova_compute,
+    openstack,
     ovn,
+    pacemaker,
+    pacemaker_remote,
+    rabbitmq,
     san,
-    storage,
     swift,
 )
-from fournines.layers.layer import Layer
+from fournines.layers.common.layer import Layer
 
 # In start order, where `after` leaves a choice.
 LAYERS: Final[tuple[Layer, ...]] = (
-    firewall.LAYER, host.LAYER, membership.LAYER, storage.LAYER, san.LAYER, database.LAYER, messaging.LAYER,
-    cache.LAYER, images.LAYER, ceph.LAYER, swift.LAYER, etcd.LAYER, ovn.LAYER, loadbalancer.LAYER,
-    api.LAYER, network.LAYER, compute.LAYER, instances.LAYER, backup.LAYER)
+    nftables.LAYER, host.LAYER, pacemaker.LAYER, drbd.LAYER, san.LAYER, mariadb.LAYER, rabbitmq.LAYER,
+    memcached.LAYER, glusterfs.LAYER, ceph.LAYER, swift.LAYER, etcd.LAYER, ovn.LAYER, haproxy.LAYER,
+    openstack.LAYER, linuxbridge.LAYER, nova_compute.LAYER, pacemaker_remote.LAYER, backup.LAYER)
 
 # Each layer's settings in the cluster file.
 SPECS: Final[Mapping[str, type]] = {layer.name: layer.spec for layer in LAYERS}

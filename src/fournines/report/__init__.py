@@ -1,1 +1,1 @@
-"""What we show: console and JSON views of values; nothing here decides."""
+"""Views of a cluster and of its availability. The audit and the drills have their own."""

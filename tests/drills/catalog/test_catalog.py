@@ -8,7 +8,6 @@ from pathlib import Path
 
 import pytest
 
-from fournines.api.context import open_cluster
 from fournines.blueprint.requests import Run
 from fournines.cluster.file import load
 from fournines.cluster.timers import derive
@@ -27,9 +26,10 @@ from fournines.drills.run.preflight import why_not_of
 from fournines.drills.run.retarget import ROLES
 from fournines.errors import Refused
 from fournines.layers import SPECS
-from fournines.layers.api.services import SERVICES, chosen
-from fournines.layers.membership.spec import FencingDevice, MembershipSpec
-from fournines.layers.storage.spec import StorageSpec
+from fournines.layers.drbd.spec import StorageSpec
+from fournines.layers.openstack.services import SERVICES, chosen
+from fournines.layers.pacemaker.spec import FencingDevice, MembershipSpec
+from fournines.operations.context import open_cluster
 
 EXAMPLES = Path(__file__).parents[3] / "examples"
 CLUSTER, GUIDE, GROUPS, ARBITRATED = (

@@ -9,7 +9,7 @@ from fournines.blueprint.requests import Failed, FileFacts, Reply, Request, Run
 from fournines.drills.catalog import DRILLS
 from fournines.drills.checkers.majorities import View
 from fournines.drills.observe.leftovers import TROUBLE, Traces, calm, left_as_found, nothing_broke, traces
-from fournines.nodes.fake import FakeNode
+from fournines.transport.fake import FakeNode
 
 CLEAN = Traces({"/etc/x": "1"})
 BEFORE = {"ctl1": CLEAN, "ctl2": CLEAN}

@@ -7,7 +7,7 @@ import io
 from rich.console import Console
 
 from fournines.drills.observe.live import LiveState
-from fournines.report.drill.live_view import live_view
+from fournines.drills.views.live_view import live_view
 
 
 def test_it_tells_each_outage_once_and_ignores_late_news() -> None:

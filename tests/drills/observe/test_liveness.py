@@ -18,9 +18,9 @@ from fournines.drills.observe.liveness import (
     working,
 )
 from fournines.engine.compile import Blueprint
-from fournines.layers.database.health import STATE
-from fournines.layers.messaging.health import BROKER
-from fournines.nodes.fake import FakeNode
+from fournines.layers.mariadb.health import STATE
+from fournines.layers.rabbitmq.health import BROKER
+from fournines.transport.fake import FakeNode
 
 BEFORE = Work({"drills run": 1, "/ notifications.info": 3}, {"ctl1": 9})
 

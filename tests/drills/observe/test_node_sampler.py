@@ -14,12 +14,12 @@ from pathlib import Path
 import pytest
 
 from drills.made_up import VIP, Namespace
-from fournines.api.context import open_cluster
 from fournines.drills.model import groups as group_names
 from fournines.drills.observe import node_sampler
 from fournines.drills.observe.environment import mounts_of, resources_of
 from fournines.drills.observe.quorum_groups import majorities_of
 from fournines.drills.observe.sampling import Session
+from fournines.operations.context import open_cluster
 
 
 @pytest.fixture
@@ -124,7 +124,7 @@ def test_view_members_are_parsed() -> None:
 
 def test_corosyncs_last_state_counts_without_the_arbitrator() -> None:
     """Or two sides that both had its vote would have a member in common."""
-    outputs = Path(__file__).parents[2] / "layers" / "membership" / "outputs"
+    outputs = Path(__file__).parents[2] / "layers" / "pacemaker" / "outputs"
     whole, cut_off = ((outputs / name).read_text() for name in ("quorum-arbitrated", "quorum-cut-off"))
     assert node_sampler.partition(cut_off + whole) == {"view": "1.9", "members": ["1", "2"]}
     assert node_sampler.partition(whole + cut_off) == {"view": "", "members": []}

@@ -16,9 +16,9 @@ from fournines.drills.model.drill import Target
 from fournines.drills.model.settings import AmqpSettings, ClientSettings
 from fournines.drills.observe.roles import Find, draw, finding, role
 from fournines.engine.compile import Blueprint
-from fournines.layers.loadbalancer.health import HAPROXY
-from fournines.layers.messaging.health import BROKER
-from fournines.nodes.fake import FakeNode
+from fournines.layers.haproxy.health import HAPROXY
+from fournines.layers.rabbitmq.health import BROKER
+from fournines.transport.fake import FakeNode
 
 NODES = ("ctl1", "ctl2", "ctl3")
 CLIENTS = ClientSettings("192.0.2.1", amqp=AmqpSettings("192.0.2.1", 5672, "u", "p", "drill", "run_1"))

@@ -13,7 +13,7 @@ from fournines.drills.clients.probe_loop import start
 from fournines.drills.model.operation import Outcome
 from fournines.drills.model.settings import RPC
 from fournines.drills.observe.rpc import RpcSettings, RpcWorkload
-from fournines.nodes.transport import CommandTransport
+from fournines.transport.transport import CommandTransport
 
 SYSTEM = ("env", "PATH=/usr/bin:/bin")
 

@@ -7,12 +7,12 @@ from pathlib import Path
 import pytest
 
 from drills.made_up_cloud import Cloud
-from fournines.api.outside.observing import plan_observation
 from fournines.drills.model.jobs import JobKind, JobOptions
 from fournines.drills.model.outside import ObserveOptions
 from fournines.drills.model.settings import IMAGES, KEYSTONE, VOLUME
 from fournines.drills.model.tenant import TenantOptions
 from fournines.errors import FourninesError, Refused
+from fournines.operations.drill.observing import plan_observation
 
 INSTANCE = TenantOptions(image="debian", flavor="small", ssh_user="debian")
 

@@ -16,7 +16,7 @@ from fournines.drills.model.drill import Act, Effect
 from fournines.drills.observe.environment import Environment
 from fournines.drills.run import actions
 from fournines.errors import LabError
-from fournines.nodes.fake import FakeNode
+from fournines.transport.fake import FakeNode
 
 ON = Intervention(Act.POWER_ON, "ctl1")
 

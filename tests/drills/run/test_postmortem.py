@@ -7,7 +7,7 @@ from pathlib import Path
 from fournines.blueprint.requests import Failed, Run
 from fournines.drills.run.postmortem import in_order, journal_questions, keep_journals
 from fournines.drills.store.writer import RunFolder
-from fournines.nodes.fake import FakeNode
+from fournines.transport.fake import FakeNode
 
 
 def said(text: str) -> dict[str, object]:

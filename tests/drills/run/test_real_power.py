@@ -6,13 +6,13 @@ from pathlib import Path
 
 import pytest
 
-from fournines.api.context import open_cluster
 from fournines.drills.catalog import DRILLS
 from fournines.drills.faults.bmc import BmcMachine
 from fournines.drills.model.drill import Capability
 from fournines.drills.run.real_power import bmc_machines
 from fournines.drills.run.suites import at_random
 from fournines.errors import ClusterFileError, Refused
+from fournines.operations.context import open_cluster
 
 EXAMPLES = Path(__file__).resolve().parents[3] / "examples"
 POWER = """drills:

@@ -23,7 +23,7 @@ from fournines.drills.run.preflight import heal_left_behind
 from fournines.drills.run.runner import _Run, run
 from fournines.drills.store.writer import RunFolder, armed
 from fournines.errors import DrillError, Refused, Unreachable
-from fournines.nodes.fake import FakeNode
+from fournines.transport.fake import FakeNode
 
 pytestmark = pytest.mark.skipif(os.getuid() != 0, reason="makes network namespaces")
 

@@ -17,8 +17,8 @@ from fournines.drills.model.tenant import TenantSettings
 from fournines.drills.observe.environment import Environment
 from fournines.drills.run.runner import run
 from fournines.errors import Refused
-from fournines.layers.instances.spec import InstancesSpec
-from fournines.nodes.fake import FakeNode
+from fournines.layers.pacemaker_remote.spec import InstancesSpec
+from fournines.transport.fake import FakeNode
 
 pytestmark = pytest.mark.skipif(os.getuid() != 0, reason="makes network namespaces")
 DRILL = replace(brief("isolate-instance-host"), observe_s=1.0, instance_within_s=90.0)

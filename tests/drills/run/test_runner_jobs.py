@@ -19,11 +19,11 @@ from fournines.drills.observe.environment import Environment
 from fournines.drills.run.jobs import job_settings
 from fournines.drills.run.runner import run
 from fournines.drills.store.reader import read_run
+from fournines.drills.views.junit import junit
+from fournines.drills.views.page import run_page
+from fournines.drills.views.result_view import show_result
+from fournines.drills.views.run_view import run_view
 from fournines.errors import DrillError, Refused
-from fournines.report.drill.junit import junit
-from fournines.report.drill.page import run_page
-from fournines.report.drill.result_view import show_result
-from fournines.report.drill.run_view import run_view
 
 POWER_OFF = brief("power-off-vip-holder")
 

@@ -24,7 +24,7 @@ from fournines.drills.store.reader import read_run
 from fournines.drills.store.writer import armed
 from fournines.errors import Refused
 from fournines.findings import Finding, Severity
-from fournines.nodes.fake import FakeNode
+from fournines.transport.fake import FakeNode
 
 pytestmark = pytest.mark.skipif(os.getuid() != 0, reason="makes network namespaces")
 

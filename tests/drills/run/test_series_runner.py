@@ -19,10 +19,10 @@ from fournines.drills.observe.environment import Environment, Health
 from fournines.drills.run.series import SERIES, Planned, is_series, read_series, times
 from fournines.drills.run.series_runner import become_healthy, run_series
 from fournines.drills.store.writer import UNDO, RunFolder, armed
+from fournines.drills.views.page import series_page
+from fournines.drills.views.series_view import recorded_runs, series_view
 from fournines.errors import Refused
 from fournines.findings import Finding, Severity
-from fournines.report.drill.page import series_page
-from fournines.report.drill.series_view import recorded_runs, series_view
 
 pytestmark = pytest.mark.skipif(os.getuid() != 0, reason="makes network namespaces")
 ILL = Health((Finding(Severity.ERROR, "the database has no quorum"),), Snapshot({}, {}))

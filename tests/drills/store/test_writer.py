@@ -6,7 +6,7 @@ import json
 from types import SimpleNamespace
 
 from fournines.drills.store.writer import RunFolder
-from fournines.layers.api.tenant_work.facts import WorkFacts
+from fournines.layers.openstack.tenant_work.facts import WorkFacts
 
 
 def test_the_health_of_a_cloud_with_running_jobs_is_written(tmp_path):

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from fournines.layers.api.tenant_work import watchdog
+from fournines.layers.openstack.tenant_work import watchdog
 from lab.cloud_work.owner import Owner, copies_held, on_running, owner_of_project
 from lab.cloud_work.tenant import CONTROLLERS, sql
 from lab.conftest import eventually, on

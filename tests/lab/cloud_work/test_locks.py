@@ -7,7 +7,7 @@ import time
 
 import pytest
 
-from fournines.api.context import open_cluster
+from fournines.operations.context import open_cluster
 from lab.cloud_work.tenant import CONTROLLERS
 from lab.conftest import eventually
 from lab.controlplane import ControlPlane

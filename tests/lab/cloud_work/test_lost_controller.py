@@ -7,7 +7,7 @@ import time
 import pytest
 
 from fournines.drills.checkers.jobs import LATER_SUCCEED
-from fournines.layers.api.services.work.description import DEAD_S
+from fournines.layers.openstack.tenant_work.description import DEAD_S
 from lab.cloud_work.owner import copies_held, owner_of_project
 from lab.cloud_work.tenant import CONTROLLERS, PATIENCE_S, job_verdicts, sql
 from lab.conftest import eventually, on

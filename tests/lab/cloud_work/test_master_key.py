@@ -8,7 +8,7 @@ import pytest
 from cryptography.fernet import Fernet, InvalidToken, MultiFernet
 
 from fournines.cluster.fernet import FernetKeys
-from fournines.layers.api.services import barbican
+from fournines.layers.openstack.services import barbican
 from lab.conftest import on
 from lab.controlplane import ControlPlane
 from lab.rest import BARBICAN, new_member

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from fournines.layers.api.tenant_work.facts import NothingStuck
+from fournines.layers.openstack.tenant_work.facts import NothingStuck
 from lab.cloud_work.owner import owner_of_project
 from lab.cloud_work.tenant import member, sql
 from lab.conftest import eventually

@@ -8,9 +8,9 @@ from contextlib import ExitStack
 
 import pytest
 
-from fournines.layers import firewall
-from fournines.layers.api.housekeeping import purge
+from fournines.layers import nftables
 from fournines.layers.host import apt, security
+from fournines.layers.openstack.housekeeping import purge
 from lab.cloud_work.tenant import sql
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane
@@ -66,7 +66,7 @@ def test_removed_settings_take_their_files_with_them(plane: ControlPlane) -> Non
     assert files() == before
     for node in NODES:
         assert "fournines" not in on(plane.lab, node, "nft", "list", "tables").split()
-        for path in (firewall.RULESET, firewall.SCRIPT, firewall.UNIT_FILE):
+        for path in (nftables.RULESET, nftables.SCRIPT, nftables.UNIT_FILE):
             on(plane.lab, node, "test", "!", "-e", path)
 
 

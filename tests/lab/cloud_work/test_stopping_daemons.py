@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from fournines.api.context import open_cluster
+from fournines.operations.context import open_cluster
 from lab.conftest import on
 from lab.controlplane import ControlPlane
 

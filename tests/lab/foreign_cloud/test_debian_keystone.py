@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from fournines.api.context import open_cluster
+from fournines.operations.context import open_cluster
 from lab.conftest import connect, eventually, on
 from lab.controlplane import EXAMPLE, ControlPlane, removed_afterwards
 from lab.foreign_cloud.member import NAME, PASSWORD, Member, assert_one_error, finish, in_own_folder, rows_of

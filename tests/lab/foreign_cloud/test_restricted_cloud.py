@@ -15,7 +15,6 @@ from contextlib import ExitStack, contextmanager
 
 import pytest
 
-from fournines.api.context import open_cluster
 from fournines.drills.analysis.throttling import THROTTLING
 from fournines.drills.checkers.jobs import NOTHING_LEFT
 from fournines.drills.model.jobs import tag_of
@@ -24,7 +23,8 @@ from fournines.drills.model.settings import CONNECTION
 from fournines.drills.model.settings import NOVA as NOVA_LIST
 from fournines.lab.network.bridges import client_address
 from fournines.lab.process import run
-from fournines.layers.loadbalancer.haproxy_config import SOCKET
+from fournines.layers.haproxy.haproxy_config import SOCKET
+from fournines.operations.context import open_cluster
 from lab.conftest import eventually
 from lab.controlplane import ControlPlane, Done
 from lab.foreign_cloud.member import (

@@ -10,8 +10,8 @@ from contextlib import suppress
 import pytest
 
 from fournines.errors import CommandFailed
-from fournines.layers.api.services import scratch
-from fournines.layers.api.specs.limits import Quotas
+from fournines.layers.openstack import scratch
+from fournines.layers.openstack.specs.limits import Quotas
 from lab.cloud_work.tenant import CONTROLLERS, PATIENCE_S
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from fournines.layers.api.services import octavia
-from fournines.layers.api.specs.limits import Quotas
+from fournines.layers.openstack.services import octavia
+from fournines.layers.openstack.specs.limits import Quotas
 from lab.rest import User
 
 pytestmark = pytest.mark.on_lab("optional-services")

@@ -6,8 +6,8 @@ from contextlib import suppress
 
 import pytest
 
-from fournines.layers.api.settings import UPLOAD_MIB
-from fournines.layers.api.specs.limits import Quotas
+from fournines.layers.openstack.settings import UPLOAD_MIB
+from fournines.layers.openstack.specs.limits import Quotas
 from lab.conftest import on
 from lab.controlplane import ControlPlane
 from lab.optional_services.client import CONTROLLERS

@@ -11,8 +11,8 @@ from pathlib import Path
 
 import pytest
 
-from fournines.api.context import open_cluster
 from fournines.lab.client import client_argv
+from fournines.operations.context import open_cluster
 from lab.controlplane import ControlPlane
 from lab.rest import GLANCE, KEYSTONE, Cloud, Response
 from lab.site_features import company

@@ -23,10 +23,10 @@ from fournines.cluster.topology import Reach
 from fournines.drills.observe.sampling import sampling
 from fournines.errors import Unreachable
 from fournines.lab.lab import Lab
-from fournines.nodes.hosts import SshTransport
-from fournines.nodes.openssh import SshFiles
-from fournines.nodes.pipe import PipeNode
-from fournines.nodes.transport import CommandTransport
+from fournines.transport.hosts import SshTransport
+from fournines.transport.openssh import SshFiles
+from fournines.transport.pipe import PipeNode
+from fournines.transport.transport import CommandTransport
 from selection import ONE_PER_DEBIAN
 
 pytestmark = [pytest.mark.quick, pytest.mark.only_on(*ONE_PER_DEBIAN)]

@@ -10,8 +10,8 @@ from fournines.blueprint.requests import Failed, Run, RunInUnit
 from fournines.errors import Unreachable
 from fournines.lab.lab import Lab
 from fournines.lab.process import run
-from fournines.nodes.pipe import PipeNode
-from fournines.nodes.transport import CommandTransport
+from fournines.transport.pipe import PipeNode
+from fournines.transport.transport import CommandTransport
 from lab.conftest import eventually, on
 from selection import ONE_PER_DEBIAN
 

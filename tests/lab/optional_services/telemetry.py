@@ -5,8 +5,8 @@ from __future__ import annotations
 import json
 
 from fournines.lab.lab import Lab
-from fournines.layers.api.services.telemetry.ceilometer_agents import GROUP
 from fournines.layers.etcd.artifacts import IDENTITY
+from fournines.layers.openstack.services.ceilometer.agents import GROUP
 from lab.conftest import on
 from lab.controlplane import ControlPlane
 from lab.optional_services.client import CONTROLLERS, eventually, openstack, shown

@@ -7,7 +7,7 @@ import signal
 from collections.abc import Iterable, Iterator
 from contextlib import ExitStack, contextmanager
 
-from fournines.layers.loadbalancer.tls_config import SOCKET
+from fournines.layers.haproxy.tls_config import SOCKET
 from lab.cloud import host_of
 from lab.conftest import on
 from lab.controlplane import ControlPlane

@@ -9,8 +9,8 @@ from contextlib import contextmanager
 
 import pytest
 
-from fournines.api.context import open_cluster
 from fournines.lab.drivers.driver import Power
+from fournines.operations.context import open_cluster
 from lab.ceph import ceph, osd_starts
 from lab.cloud import BOOT_ID, create_instance, host_of, in_guest, openstack, ssh_words
 from lab.conftest import TIMEOUT_S, eventually, on, reset_through_bmc

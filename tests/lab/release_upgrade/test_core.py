@@ -11,7 +11,7 @@ from collections.abc import Iterator
 import pytest
 
 from fournines.distros import platform_of
-from fournines.layers.api import agent_check
+from fournines.layers.openstack import agent_check
 from lab.conftest import eventually, on
 from lab.controlplane import EXAMPLE, ControlPlane, kill_once, on_release, up_and_applied
 from lab.optional_services import web

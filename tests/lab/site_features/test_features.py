@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from fournines.api.context import open_cluster
 from fournines.lab.client import client_argv
+from fournines.operations.context import open_cluster
 from lab.cloud import create_instance, host_of, in_guest, ssh_words
 from lab.conftest import on
 from lab.controlplane import EXAMPLE, ControlPlane, Done, up_and_applied

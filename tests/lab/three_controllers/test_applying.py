@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from fournines.api.context import open_cluster
-from fournines.layers import tls
+from fournines.layers.common import tls
+from fournines.operations.context import open_cluster
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane, kill_once, one_at_a_time
 from lab.three_controllers import NODES

@@ -10,14 +10,14 @@ from pathlib import Path
 
 import pytest
 
-from fournines.api.context import open_cluster
 from fournines.blueprint.requests import Failed
 from fournines.drills.faults import memory_limit
-from fournines.layers.messaging import health
-from fournines.layers.messaging.artifacts import BROKER_UNIT, WATCHDOG_UNIT, query_address
-from fournines.layers.messaging.node import broker_guard
-from fournines.nodes.pipe import PipeNode
-from fournines.nodes.transport import CommandTransport
+from fournines.layers.rabbitmq import health
+from fournines.layers.rabbitmq.artifacts import BROKER_UNIT, WATCHDOG_UNIT, query_address
+from fournines.layers.rabbitmq.node import broker_guard
+from fournines.operations.context import open_cluster
+from fournines.transport.pipe import PipeNode
+from fournines.transport.transport import CommandTransport
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane
 from selection import ONE_PER_DEBIAN

@@ -6,8 +6,8 @@ import re
 
 import pytest
 
-from fournines.api.context import open_cluster
-from fournines.layers import backends
+from fournines.layers.common import backends
+from fournines.operations.context import open_cluster
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane
 from selection import ONE_PER_DEBIAN

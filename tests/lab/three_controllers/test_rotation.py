@@ -11,8 +11,8 @@ from cryptography.fernet import Fernet, InvalidToken, MultiFernet
 
 from fournines.blueprint.steps import files_of
 from fournines.cluster.fernet import FernetKeys
-from fournines.layers.api.services.keystone import CREDENTIAL_KEYS, CREDENTIAL_SECRET
-from fournines.layers.database.artifacts import DATADIR, SST_SECRET
+from fournines.layers.mariadb.artifacts import DATADIR, SST_SECRET
+from fournines.layers.openstack.services.keystone import CREDENTIAL_KEYS, CREDENTIAL_SECRET
 from lab.cloud import openstack
 from lab.conftest import on
 from lab.controlplane import ControlPlane, kill_once

@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from fournines.layers import firewall
+from fournines.layers import nftables
 from lab.agents_on_node import runs_the_real_service, ship
 from lab.conftest import connect, eventually, on
 from lab.controlplane import ControlPlane
@@ -125,9 +125,9 @@ def test_a_glance_that_cannot_store_images_gets_no_requests(plane: ControlPlane,
 def ctl3_without_firewall(plane: ControlPlane) -> Iterator[None]:
     """The firewall lets no client reach a member directly."""
     plane.wait_healthy()
-    on(plane.lab, "ctl3", "systemctl", "stop", firewall.UNIT)
+    on(plane.lab, "ctl3", "systemctl", "stop", nftables.UNIT)
     yield
-    on(plane.lab, "ctl3", "systemctl", "start", firewall.UNIT)
+    on(plane.lab, "ctl3", "systemctl", "start", nftables.UNIT)
 
 
 @pytest.mark.only_on("2026.2", "2026.1", "2025.1")

@@ -11,9 +11,9 @@ from urllib.parse import urlsplit
 
 import pytest
 
-from fournines.api.context import open_cluster
 from fournines.engine.compile import exchange
 from fournines.layers import LAYERS
+from fournines.operations.context import open_cluster
 from lab.conftest import on
 from lab.controlplane import ControlPlane
 from lab.three_controllers import NODES

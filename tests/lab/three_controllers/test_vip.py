@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from fournines.api.context import open_cluster
-from fournines.layers import backends
+from fournines.layers.common import backends
+from fournines.operations.context import open_cluster
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane
 from lab.three_controllers import NODES

@@ -9,7 +9,7 @@ from contextlib import ExitStack
 
 import pytest
 
-from fournines.layers.compute import spare_capacity
+from fournines.layers.nova_compute import spare_capacity
 from lab.cloud import host_of, openstack
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane

@@ -26,8 +26,8 @@ from fournines.lab.image.rootfs import OwnFile
 from fournines.lab.lab import Lab
 from fournines.lab.layout import Driver, Layout, choose, machines_of, read_layout, write_layout
 from fournines.lab.paths import LabPaths, Paths
-from fournines.layers.firewall.spec import FirewallSpec
-from fournines.layers.layer import Layer, Site
+from fournines.layers.common.layer import Layer, Site
+from fournines.layers.nftables.spec import FirewallSpec
 from lab_cluster import small_cluster
 
 KERNEL = Kernel(Path("/i/kernel"))

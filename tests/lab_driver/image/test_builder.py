@@ -6,12 +6,12 @@ from pathlib import Path
 
 import pytest
 
-from fournines.api.context import open_cluster
 from fournines.distros import DISTROS
 from fournines.lab.events import Event
 from fournines.lab.image.apt_sources import Archive
 from fournines.lab.image.builder import ensure, prune, root_of
 from fournines.lab.image.recipe import REMOTE, REMOTE_HOOK, Recipe, image_path, on_demand_packages, recipe_for
+from fournines.operations.context import open_cluster
 
 EXAMPLES = sorted((Path(__file__).parents[3] / "examples").glob("*.yaml"))
 # An essential package, and dependencies of ca-certificates and of the fence agents.

@@ -18,14 +18,14 @@ from pathlib import Path
 import pytest
 
 from cli.test_apply import run
-from fournines.api.context import Opened, load
-from fournines.api.operations.backup.streams import Streams
 from fournines.blueprint.snapshot import Snapshot
 from fournines.layers.backup import copies, schedule
 from fournines.layers.backup.node import scheduled_backup
+from fournines.layers.common.shipped_library import PLACE
 from fournines.layers.node.archive_directory import Failed
-from fournines.layers.shipped_library import PLACE
-from fournines.nodes.transport import CommandTransport
+from fournines.operations.backup.streams import Streams
+from fournines.operations.context import Opened, load
+from fournines.transport.transport import CommandTransport
 from tls_cluster import EXAMPLES
 
 NOW_S = 1_800_000_000
@@ -215,7 +215,7 @@ def fetch(nodes: Nodes, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys)
     (tmp_path / "out").mkdir()
     monkeypatch.setattr(Streams, "run", on_node)
     for name in ("transports_of", "transports_of_hosts"):
-        monkeypatch.setattr(f"fournines.api.operations.backup.fetching.{name}", transports)
+        monkeypatch.setattr(f"fournines.operations.backup.fetching.{name}", transports)
     return fetch
 
 

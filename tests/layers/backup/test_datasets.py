@@ -10,14 +10,14 @@ from types import SimpleNamespace
 
 import pytest
 
-from fournines.api.context import load
-from fournines.api.operations.backup.refusals import refuse_other_release
-from fournines.api.operations.backup.restoring import held_back, up_to
 from fournines.engine.compile import exchange
 from fournines.errors import Refused
 from fournines.layers import LAYERS
 from fournines.layers.backup import contents
-from fournines.layers.layer import Site
+from fournines.layers.common.layer import Site
+from fournines.operations.backup.refusals import refuse_other_release
+from fournines.operations.backup.restoring import held_back, up_to
+from fournines.operations.context import load
 from tls_cluster import EXAMPLES
 
 

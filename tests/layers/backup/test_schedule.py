@@ -13,12 +13,6 @@ from types import SimpleNamespace
 
 import pytest
 
-from fournines.api import checking
-from fournines.api.context import Opened, load
-from fournines.api.operations.backup import restoring
-from fournines.api.operations.backup.archive import read_archive
-from fournines.api.operations.backup.unpacking import unpack
-from fournines.api.operations.operation import Context
 from fournines.blueprint.snapshot import Snapshot
 from fournines.blueprint.steps import On
 from fournines.errors import ClusterFileError
@@ -26,6 +20,12 @@ from fournines.findings import Severity
 from fournines.layers.backup import copies, schedule
 from fournines.layers.backup.node import scheduled_backup
 from fournines.layers.backup.spec import BackupSpec
+from fournines.operations import checking
+from fournines.operations.backup import restoring
+from fournines.operations.backup.archive import read_archive
+from fournines.operations.backup.unpacking import unpack
+from fournines.operations.context import Opened, load
+from fournines.operations.operation import Context
 from tls_cluster import EXAMPLES, OWN, cluster_file, write_own
 
 NOW_S = 1_800_000_000

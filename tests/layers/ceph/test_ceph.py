@@ -9,8 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from fournines.api.context import open_cluster
-from fournines.artifacts import ceph_conf
+from fournines.audit.parsers import ceph_conf
 from fournines.blueprint.snapshot import Absent, Gone, Snapshot
 from fournines.cluster.identity import identity_file
 from fournines.cluster.secrets import open_store
@@ -19,6 +18,7 @@ from fournines.engine import graph
 from fournines.errors import ClusterFileError, SecretsError
 from fournines.layers.ceph import existing_data, health, procedures
 from fournines.layers.ceph.existing_data import DATA, CephData, NoOtherCluster
+from fournines.operations.context import open_cluster
 
 FILE = """
 cluster: store

@@ -11,10 +11,6 @@ from pathlib import Path
 import pytest
 
 from fournines.api import load
-from fournines.api.context import ignore
-from fournines.api.operations import ceph as operations
-from fournines.api.operations import staging
-from fournines.api.operations.operation import Context
 from fournines.blueprint.requests import Run, RunInUnit, UnixAsk
 from fournines.blueprint.snapshot import Snapshot
 from fournines.engine import graph
@@ -23,7 +19,11 @@ from fournines.layers.ceph import backup, health, procedures
 from fournines.layers.ceph.node import ceph_rebuild, ceph_setup, wipe_disk
 from fournines.layers.node import db_volumes, osd_volumes
 from fournines.layers.node.osd_volumes import Osd
-from fournines.nodes.fake import FakeNode
+from fournines.operations import ceph as operations
+from fournines.operations import staging
+from fournines.operations.context import ignore
+from fournines.operations.operation import Context
+from fournines.transport.fake import FakeNode
 
 CLOUD = Path(__file__).parents[3] / "examples" / "cloud.yaml"
 ONE, TWO = Osd("1", "1111-aaaa"), Osd("2", "2222-bbbb")

@@ -12,15 +12,15 @@ from pathlib import Path
 import pytest
 
 from fournines.api import load
-from fournines.api.operations import ceph_upgrade
-from fournines.api.operations.operation import Context, Local
-from fournines.api.operations.staging import work_of
 from fournines.blueprint.snapshot import Absent, Gone, Snapshot
 from fournines.distros import ceph as release
 from fournines.engine.steps.decide import DecisionKind, decide_for, precondition_holds
 from fournines.layers.ceph import health, keys, trees
 from fournines.layers.ceph.existing_data import DATA, CephData
 from fournines.layers.ceph.node import ceph_query
+from fournines.operations.operation import Context, Local
+from fournines.operations.staging import work_of
+from fournines.operations.upgrading import ceph_upgrade
 
 CLUSTER = Path(__file__).parents[2] / "lab" / "clusters" / "virtual-machine.yaml"
 SERVERS, TREE = ("ctl1", "ctl2", "ctl3", "vm1"), release.lock().tree

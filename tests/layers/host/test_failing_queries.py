@@ -16,9 +16,9 @@ import pytest
 from drills.servers import RABBITMQ, listens, rabbitmq, until
 from fournines.blueprint.snapshot import Snapshot
 from fournines.layers.host import daemons
-from fournines.layers.messaging.node import broker_guard
 from fournines.layers.node import unit_status
 from fournines.layers.node.unit_status import UnitStatus
+from fournines.layers.rabbitmq.node import broker_guard
 from loopback import free_port
 
 

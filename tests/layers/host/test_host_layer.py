@@ -8,15 +8,15 @@ from ipaddress import IPv4Address
 
 import pytest
 
-from fournines.artifacts import hosts, sysctl, systemd
 from fournines.blueprint.snapshot import Absent, Snapshot, Unreadable
 from fournines.cluster.notation import Wrong
 from fournines.cluster.topology import Node, Vip
 from fournines.distros import Layout
 from fournines.findings import Severity
+from fournines.formats import hosts, sysctl, systemd
+from fournines.layers.common.layer import Site
 from fournines.layers.host import LAYER, artifacts, health
 from fournines.layers.host.spec import HostSpec
-from fournines.layers.layer import Site
 
 
 def written(site: Site, path: str) -> str:

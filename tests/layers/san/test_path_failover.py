@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from fournines.api.context import load
+from fournines.operations.context import load
 
 EXAMPLE = Path(__file__).parents[3] / "examples" / "three-node-shared-disk.yaml"
 

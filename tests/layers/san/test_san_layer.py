@@ -16,7 +16,7 @@ from fournines.blueprint.volumes import MirroredVolume, SharedVolume, volume_nam
 from fournines.cluster.notation import Wrong
 from fournines.cluster.timers import derive
 from fournines.cluster.topology import Cluster, Network, Node, Recovery
-from fournines.layers.layer import Site
+from fournines.layers.common.layer import Site
 from fournines.layers.node.disk_content import Refused
 from fournines.layers.san import LAYER, health, procedures
 from fournines.layers.san.health import Seen

@@ -10,7 +10,6 @@ from pathlib import Path
 
 import pytest
 
-from fournines.api.context import open_cluster
 from fournines.audit.spof.model import model_of
 from fournines.blueprint.snapshot import Absent, Gone, Snapshot
 from fournines.cluster import timers
@@ -18,11 +17,12 @@ from fournines.cluster.rules.refusals import refusals
 from fournines.engine import graph
 from fournines.errors import ClusterFileError
 from fournines.lab.image.recipe import on_demand_packages
-from fournines.layers.departure import Departure
-from fournines.layers.layer import Site
+from fournines.layers.common.departure import Departure
+from fournines.layers.common.layer import Site
 from fournines.layers.swift import artifacts, departure, health, procedures
 from fournines.layers.swift.health import Devices, Handoffs, Rings
 from fournines.layers.swift.topology import topology
+from fournines.operations.context import open_cluster
 
 EVERYTHING = Path(__file__).parents[3] / "examples" / "everything.yaml"
 FILE = """

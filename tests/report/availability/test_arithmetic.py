@@ -8,9 +8,9 @@ from itertools import combinations, product
 
 import pytest
 
+from fournines.drills.views.budget import YEAR_S
 from fournines.report.availability.arithmetic import failover_cost_s, probability_of_any, times_a_year
 from fournines.report.availability.rates import HOUR_S, Rate
-from fournines.report.drill.budget import YEAR_S
 
 
 def hours(mttf, mttr):

@@ -7,11 +7,11 @@ from pathlib import Path
 
 import pytest
 
-from fournines.api.context import open_cluster
 from fournines.drills.catalog import DRILLS
 from fournines.drills.model.operation import Outcome
 from fournines.drills.model.settings import AMQP
 from fournines.drills.store.reader import read_run
+from fournines.operations.context import open_cluster
 from fournines.report.availability.estimate import DOUBLE, SINGLE, estimate
 from fournines.report.availability.measurements import Failure, Measurement, measurements_of
 from report.recorded_runs import BROKEN, KEPT

@@ -5,11 +5,11 @@ from io import StringIO
 import pytest
 from rich.console import Console
 
+from fournines.console import count, seconds
 from fournines.drills.catalog import DRILLS
+from fournines.drills.views.result_view import show_drills
 from fournines.engine.status import Loss, MembersStatus, SingletonStatus, Status
 from fournines.report.cluster.tables import show_status
-from fournines.report.console import count, seconds
-from fournines.report.drill.result_view import show_drills
 
 
 def shown(show: object, value: object) -> list[str]:

@@ -1,1 +1,1 @@
-"""Named operations on a running cluster. ``operation`` defines them, and ``running`` runs them."""
+"""The operations for ``fournines.api.operate`` and ``preview``. Their code is in ``fournines.operations``."""

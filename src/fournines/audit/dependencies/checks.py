@@ -7,7 +7,6 @@ import re
 from dataclasses import replace
 from functools import lru_cache
 
-from fournines.artifacts.cib_reading import seconds_of
 from fournines.audit.change import new_value
 from fournines.audit.cloud import Cloud
 from fournines.audit.dependencies.machines import EVERYWHERE, endpoints_in, machines
@@ -27,6 +26,7 @@ from fournines.audit.systems.services import (
     several_cells,
 )
 from fournines.findings import Place, Severity
+from fournines.formats.cib_reading import seconds_of
 
 _SCHEMES = {"rabbit": "amqp", "mariadb": "mysql", "etcd3": "etcd", "etcd3gw": "etcd"}
 _PORTS = {**{port: name for port, name in PORTS.items() if port not in (*SHARED_PORTS, 443, 35357)},

@@ -7,7 +7,6 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from functools import lru_cache
 
-from fournines.artifacts import hosts
 from fournines.audit.cloud import Cloud
 from fournines.audit.dependencies.settings import Key, settings
 from fournines.audit.dependencies.table import ETCD_MEMBERS, OWN_ADDRESSES
@@ -28,6 +27,7 @@ from fournines.audit.systems.services import (
     url_endpoints,
 )
 from fournines.findings import Place
+from fournines.formats import hosts
 
 EVERYWHERE = frozenset(("0.0.0.0", "::", "*", "[::]"))  # noqa: S104  read, not bound
 _AROUND = re.compile(r"^(?:[\w.-]+=)?(?:[\w+]+://|\[?(?:tcp|ssl|v[12]|inet6?):)?|/.*|(?<=:[0-9]{4})\]$")

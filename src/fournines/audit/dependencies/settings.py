@@ -6,7 +6,6 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from functools import lru_cache
 
-from fournines.artifacts import settings_file
 from fournines.audit.cloud import Cloud, Entries, File
 from fournines.audit.formats import SERVICES
 from fournines.audit.layouts import container_of
@@ -18,6 +17,7 @@ from fournines.audit.systems.rabbitmq import brokers
 from fournines.audit.systems.resources import seconds
 from fournines.audit.systems.services import Option, databases_of, services
 from fournines.findings import Place
+from fournines.formats import settings_file
 
 OPENSTACK = " ".join((*SERVICES, "oslo"))
 """All programs that use oslo.config. ``oslo`` is one whose project is unknown."""

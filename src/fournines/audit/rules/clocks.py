@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import re
 
-from fournines.artifacts import clock
 from fournines.audit.change import Swap
 from fournines.audit.cloud import Cloud, File
+from fournines.audit.parsers import clock
 from fournines.audit.rule import Effect, Hit, Hits, rule
 from fournines.findings import Severity
 

@@ -5,10 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from ipaddress import IPv4Network, ip_address
 
-from fournines.artifacts import secret_file
-from fournines.artifacts.corosync import Section
 from fournines.audit.change import Remove, new_value
 from fournines.audit.cloud import Cloud, File
+from fournines.audit.parsers import secret_file
 from fournines.audit.rule import Effect, Hit, Hits, rule
 from fournines.audit.systems.corosync import CONSENSUS_FACTOR, DEFAULT_TOKEN_MS, Membership, memberships
 from fournines.audit.systems.goal import detection_s
@@ -17,6 +16,7 @@ from fournines.audit.systems.pacemaker import moving
 from fournines.audit.systems.services import databases_of, services
 from fournines.audit.systems.versions import refused_since
 from fournines.findings import Severity
+from fournines.formats.corosync import Section
 
 MANUAL = "corosync.conf(5)"
 

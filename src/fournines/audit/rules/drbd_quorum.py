@@ -5,11 +5,11 @@ from __future__ import annotations
 import re
 from itertools import combinations
 
-from fournines.artifacts.drbd import Section
 from fournines.audit.cloud import Cloud
 from fournines.audit.rule import Effect, Hit, Hits, rule
 from fournines.audit.systems.drbd import Host, Resource, Setting, resources
 from fournines.findings import Severity
+from fournines.formats.drbd import Section
 
 MANUAL = "drbd.conf(5)"
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping
 
-from fournines.artifacts import proxysql
 from fournines.audit.change import Below, Swap, new_value
 from fournines.audit.cloud import Cloud
+from fournines.audit.parsers import proxysql
 from fournines.audit.rule import Effect, Hit, Hits, rule
 from fournines.audit.systems.galera import Option, Server, duration_s, servers
 from fournines.audit.systems.haproxy import balanced

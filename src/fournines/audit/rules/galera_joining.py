@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from fournines.artifacts import ini
 from fournines.audit.cloud import Cloud
 from fournines.audit.rule import Effect, Hit, Hits, rule
 from fournines.audit.systems.galera import servers
 from fournines.audit.systems.services import endpoint
 from fournines.findings import Severity
+from fournines.formats import ini
 
 ISSUES = "github.com/mariadb-corporation/galera"
 

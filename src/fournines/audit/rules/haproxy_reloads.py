@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from fournines.artifacts import haproxy
 from fournines.audit.cloud import Cloud
 from fournines.audit.rule import Effect, Hit, Hits, rule
 from fournines.audit.systems.haproxy import Server, balanced, balancers
 from fournines.findings import Severity
+from fournines.formats import haproxy
 
 MANUAL = "HAProxy configuration manual"
 HOUR_MS = 3_600_000

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import re
 
-from fournines.artifacts import haproxy
 from fournines.audit.cloud import Cloud
 from fournines.audit.rule import Effect, Hit, Hits, rule
 from fournines.audit.systems.haproxy import Balancer, Server, balanced, balancers, milliseconds
 from fournines.findings import Severity
+from fournines.formats import haproxy
 
 MANUAL = "HAProxy configuration manual"
 DEFAULT_HOLD_MS = 30_000

@@ -5,8 +5,6 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Mapping
 
-from fournines.artifacts import drbd, haproxy
-from fournines.artifacts.document import numbered
 from fournines.audit.cloud import Cloud
 from fournines.audit.knowledge import keywords
 from fournines.audit.knowledge.keywords import misspelling_of
@@ -15,6 +13,8 @@ from fournines.audit.systems import galera
 from fournines.audit.systems.haproxy import PROXY_KINDS, server_options
 from fournines.audit.systems.versions import refused_since
 from fournines.findings import Place, Severity
+from fournines.formats import drbd, haproxy
+from fournines.formats.document import numbered
 
 _LONG_GONE = ("1.6", "2.0", "2.1")   # every maintained HAProxy is newer
 _SECOND_WORDS = {"option": keywords.HAPROXY_OPTIONS, "timeout": keywords.HAPROXY_TIMEOUTS}

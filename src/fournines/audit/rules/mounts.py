@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from fournines.artifacts import fstab
-from fournines.artifacts.fstab import Mount
 from fournines.audit.change import Remove
 from fournines.audit.cloud import Cloud
+from fournines.audit.parsers import fstab
+from fournines.audit.parsers.fstab import Mount
 from fournines.audit.rule import Effect, Hit, Hits, rule
 from fournines.audit.systems.pacemaker import clusters
 from fournines.audit.systems.resources import Primitive

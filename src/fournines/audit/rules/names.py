@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from fournines.artifacts import hosts
 from fournines.audit.cloud import Cloud
 from fournines.audit.rule import Effect, Hit, Hits, rule
 from fournines.audit.systems.corosync import memberships
 from fournines.audit.systems.services import are_addresses
 from fournines.findings import Severity
+from fournines.formats import hosts
 
 
 @rule("COR051", Severity.ERROR, Effect.OUTAGE, "A node's name resolves to loopback, or may not resolve",

@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 from difflib import get_close_matches
 
-from fournines.artifacts.rabbitmq import Policy
 from fournines.audit.change import Below, Swap, new_value
 from fournines.audit.cloud import Cloud
 from fournines.audit.dependencies.checks import unmet
@@ -15,6 +14,7 @@ from fournines.audit.systems.scripts import commands
 from fournines.audit.systems.services import brokers_of, is_on, services
 from fournines.audit.systems.versions import refused_since, version_at
 from fournines.findings import Severity
+from fournines.formats.rabbitmq import Policy
 
 DOCS = "RabbitMQ documentation"
 

@@ -6,8 +6,8 @@ import re
 from collections.abc import Iterator
 from itertools import pairwise
 
-from fournines.artifacts.shell import Command
 from fournines.audit.cloud import Cloud
+from fournines.audit.parsers.shell import Command
 from fournines.audit.rule import Effect, Hit, Hits, rule
 from fournines.audit.systems.haproxy import balanced
 from fournines.audit.systems.scripts import Script, commands, galera_starts, scripts, statements

@@ -4,15 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from fournines.artifacts import ini, proxysql
-from fournines.artifacts.ini import Dialect
 from fournines.audit.cloud import Cloud, File
+from fournines.audit.parsers import proxysql
 from fournines.audit.rule import Effect, Hit, Hits, rule
 from fournines.audit.systems.haproxy import balancers
 from fournines.audit.systems.keepalived import instances
 from fournines.audit.systems.rabbitmq import brokers
 from fournines.audit.systems.services import has_password, services
 from fournines.findings import Place, Severity
+from fournines.formats import ini
+from fournines.formats.ini import Dialect
 
 KNOWN = frozenset((
     "admin", "admin_pass", "changeme", "change_me", "default", "glance_dbpass", "glance_pass", "guest",

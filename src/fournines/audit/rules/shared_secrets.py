@@ -5,8 +5,8 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 
-from fournines.artifacts import secret_file
 from fournines.audit.cloud import Cloud, File
+from fournines.audit.parsers import secret_file
 from fournines.audit.rule import Effect, Hit, Hits, rule
 from fournines.audit.systems.rabbitmq import brokers
 from fournines.audit.systems.services import is_on, services

@@ -5,8 +5,8 @@ from __future__ import annotations
 import re
 from collections import Counter
 
-from fournines.artifacts import crm_mon, drbd_status, wsrep_status
 from fournines.audit.cloud import Cloud, File
+from fournines.audit.parsers import crm_mon, drbd_status, wsrep_status
 from fournines.audit.rule import Effect, Hit, Hits, rule
 from fournines.audit.systems.galera import servers
 from fournines.findings import Severity

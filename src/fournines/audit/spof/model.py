@@ -14,12 +14,12 @@ from enum import StrEnum
 
 from fournines.cluster.topology import COMPUTE, Cluster
 from fournines.layers import LAYERS
-from fournines.layers.availability import HYPERVISORS as HYPERVISORS
-from fournines.layers.availability import VIP as VIP
-from fournines.layers.availability import ModelService as ModelService
-from fournines.layers.availability import Way as Way
-from fournines.layers.layer import lifecycles
-from fournines.layers.lifecycle import Skip
+from fournines.layers.common.availability import HYPERVISORS as HYPERVISORS
+from fournines.layers.common.availability import VIP as VIP
+from fournines.layers.common.availability import ModelService as ModelService
+from fournines.layers.common.availability import Way as Way
+from fournines.layers.common.layer import lifecycles
+from fournines.layers.common.lifecycle import Skip
 
 MOST_FAILURES = 2
 ON_BOARD = frozenset(("fence_redfish", "fence_ipmilan", "fence_ipmilanplus", "fence_idrac", "fence_ilo",

@@ -10,9 +10,9 @@ import posixpath
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from fournines.artifacts import certificate
-from fournines.artifacts.certificate import Certificate
 from fournines.audit.cloud import Cloud, File
+from fournines.audit.parsers import certificate
+from fournines.audit.parsers.certificate import Certificate
 from fournines.audit.systems import galera
 from fournines.audit.systems.haproxy import Balancer, Bind, balancers
 from fournines.audit.systems.rabbitmq import brokers

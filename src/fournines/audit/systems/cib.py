@@ -4,9 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
 
-from fournines.artifacts import pacemaker
-from fournines.artifacts.document import text_of
-from fournines.artifacts.pacemaker import Configuration, Property
 from fournines.audit.cloud import File
 from fournines.audit.systems.resources import (
     Cluster,
@@ -20,6 +17,9 @@ from fournines.audit.systems.resources import (
     Value,
     Values,
 )
+from fournines.formats import pacemaker
+from fournines.formats.document import text_of
+from fournines.formats.pacemaker import Configuration, Property
 
 
 def cluster(file: File, configuration: Configuration, ours: bool) -> Cluster:

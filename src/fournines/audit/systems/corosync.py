@@ -9,10 +9,10 @@ import re
 from dataclasses import dataclass
 from functools import lru_cache
 
-from fournines.artifacts import corosync
-from fournines.artifacts.corosync import Entry, Section
 from fournines.audit.cloud import Cloud, File
 from fournines.findings import Place
+from fournines.formats import corosync
+from fournines.formats.corosync import Entry, Section
 
 DEFAULT_TOKEN_MS = 3000
 DEFAULT_COEFFICIENT_MS = 650

@@ -7,10 +7,8 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from itertools import pairwise
 
-from fournines.artifacts import cib_reading
-from fournines.artifacts.crm import Document, Part, Statement, Word
-from fournines.artifacts.pacemaker import set_pairs
 from fournines.audit.cloud import File
+from fournines.audit.parsers.crm import Document, Part, Statement, Word
 from fournines.audit.systems import cib
 from fournines.audit.systems.resources import (
     Cluster,
@@ -24,6 +22,8 @@ from fournines.audit.systems.resources import (
     Value,
 )
 from fournines.findings import Place
+from fournines.formats import cib_reading
+from fournines.formats.pacemaker import set_pairs
 
 _SCORE = re.compile(r"(?:[+-]?(?:inf|infinity|[0-9]+)|mandatory|advisory|optional|serialize):?",
                     re.IGNORECASE)

@@ -10,10 +10,10 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import lru_cache
 
-from fournines.artifacts import drbd
-from fournines.artifacts.drbd import Section, Statement
 from fournines.audit.cloud import Cloud, File
 from fournines.findings import Place
+from fournines.formats import drbd
+from fournines.formats.drbd import Section, Statement
 
 
 @dataclass(frozen=True, slots=True)

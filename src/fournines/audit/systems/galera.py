@@ -11,12 +11,12 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import lru_cache
 
-from fournines.artifacts import ini
-from fournines.artifacts.ini import Dialect
 from fournines.audit.cloud import Cloud, File
 from fournines.audit.layouts import container_of, inner_path
 from fournines.audit.systems.services import endpoint
 from fournines.findings import Place
+from fournines.formats import ini
+from fournines.formats.ini import Dialect
 
 _SERVER_GROUPS = re.compile(r"(?:mysqld|server|mariadb|mariadbd|galera)(?:-[0-9.]+)?")
 _MAIN_FILES = (

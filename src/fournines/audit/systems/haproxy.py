@@ -10,11 +10,11 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property, lru_cache
 
-from fournines.artifacts import haproxy
 from fournines.audit.cloud import Cloud, File
 from fournines.audit.layouts import container_of
 from fournines.audit.systems.services import HTTP_APIS, SHARED_PORTS, service_on
 from fournines.findings import Place
+from fournines.formats import haproxy
 
 PROXY_KINDS = ("frontend", "backend", "listen")
 ANY = "*"

@@ -10,10 +10,11 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import lru_cache
 
-from fournines.artifacts import memcached, sysctl, systemd
 from fournines.audit.cloud import Cloud, File
+from fournines.audit.parsers import memcached
 from fournines.errors import Unparsable
 from fournines.findings import Place
+from fournines.formats import sysctl, systemd
 
 
 @dataclass(frozen=True, slots=True)

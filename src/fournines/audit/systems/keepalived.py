@@ -10,11 +10,11 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from functools import lru_cache
 
-from fournines.artifacts import keepalived
-from fournines.artifacts.keepalived import Block, Item, Line
 from fournines.audit.cloud import Cloud, File
 from fournines.audit.systems.keepalived_expansion import effective
 from fournines.findings import Place
+from fournines.formats import keepalived
+from fournines.formats.keepalived import Block, Item, Line
 
 DEFAULT_PRIORITY = 100
 LONGEST_PASSWORD = 8

@@ -10,8 +10,8 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-from fournines.artifacts.document import numbered
-from fournines.artifacts.keepalived import Document, goes_on, read
+from fournines.formats.document import numbered
+from fournines.formats.keepalived import Document, goes_on, read
 
 _NAME = r"[A-Za-z_][A-Za-z0-9_]*"
 _CONDITION = re.compile(r"@(\^?)(\S+)(?:[ \t]+(.*))?")

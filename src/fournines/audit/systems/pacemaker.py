@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Mapping
 from functools import lru_cache
 
-from fournines.artifacts import crm
-from fournines.artifacts.pacemaker import Configuration
 from fournines.audit.cloud import Cloud, File
+from fournines.audit.parsers import crm
 from fournines.audit.systems import cib as cib_xml
 from fournines.audit.systems import crm as crm_text
 from fournines.audit.systems.keepalived import vips
 from fournines.audit.systems.resources import Cluster, Primitive
+from fournines.formats.pacemaker import Configuration
 
 
 @lru_cache(maxsize=1)

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from fournines.artifacts import proxysql
 from fournines.audit.cloud import Cloud
+from fournines.audit.parsers import proxysql
 from fournines.audit.systems.services import Endpoint, endpoint
 from fournines.findings import Place
 

@@ -11,10 +11,10 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import lru_cache
 
-from fournines.artifacts import environment, erlang, rabbitmq
-from fournines.artifacts.erlang import Atom
 from fournines.audit.cloud import Cloud, File
 from fournines.findings import Place
+from fournines.formats import environment, erlang, rabbitmq
+from fournines.formats.erlang import Atom
 
 _LONGEST_BITS = 64
 _CLASSIC = {

@@ -10,9 +10,9 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 
-from fournines.artifacts.cib_reading import seconds_of
 from fournines.audit.knowledge.agents import Agent, agent
 from fournines.findings import Place
+from fournines.formats.cib_reading import seconds_of
 
 DEFAULT_TIMEOUT_S = 20.0
 DEFAULT_RECHECK_S = 900.0

@@ -8,9 +8,9 @@ from dataclasses import dataclass
 from functools import lru_cache
 from itertools import pairwise
 
-from fournines.artifacts import shell
-from fournines.artifacts.shell import Command
 from fournines.audit.cloud import Cloud, File
+from fournines.audit.parsers import shell
+from fournines.audit.parsers.shell import Command
 from fournines.findings import Place
 
 

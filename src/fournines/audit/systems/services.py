@@ -11,11 +11,11 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import lru_cache
 
-from fournines.artifacts import ini
-from fournines.artifacts.ini import Dialect
 from fournines.audit.cloud import Cloud, File
 from fournines.audit.formats import project_of
 from fournines.findings import Place
+from fournines.formats import ini
+from fournines.formats.ini import Dialect
 
 PORTS = {
     3306: "mysql", 5672: "amqp", 5671: "amqp", 11211: "memcached", 5432: "postgresql", 6379: "redis",

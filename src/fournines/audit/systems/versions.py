@@ -6,9 +6,9 @@ import re
 from collections.abc import Mapping
 from functools import lru_cache
 
-from fournines.artifacts import packages
 from fournines.audit.cloud import Cloud
 from fournines.audit.layouts import container_of
+from fournines.audit.parsers import packages
 from fournines.findings import Place, Severity
 
 _PROGRAMS = ("haproxy", "keepalived", "corosync", "pacemaker", "rabbitmq-server")

@@ -13,10 +13,6 @@ from typing import Annotated, TypeAlias
 
 import typer
 
-from fournines.api import drilling
-from fournines.api.connection import Via
-from fournines.api.context import Opened, open_cluster
-from fournines.api.drilling import RUNS
 from fournines.cli.drill.cleanup import cleanup
 from fournines.cli.drill.jobs import JobClients, JobOption, JobPause, Jobs, Settle, job_options
 from fournines.cli.drill.observe import observe
@@ -25,6 +21,10 @@ from fournines.cli.options import Json, MaybeFile, SshConfig, ViaOption, duratio
 from fournines.drills.model.jobs import JobOptions
 from fournines.drills.model.tenant import TenantOptions, TenantPath
 from fournines.errors import FourninesError, Interrupted, Refused
+from fournines.operations.connection import Via
+from fournines.operations.context import Opened, open_cluster
+from fournines.operations.drill import drilling
+from fournines.operations.drill.drilling import RUNS
 
 app = typer.Typer(no_args_is_help=True, help="Inject a fault and measure what clients see.")
 
@@ -89,11 +89,11 @@ def listing(as_json: Json = False) -> int:
         print(json.dumps({name: {**drill.as_data(), "plain_name": plain_name(name)}
                           for name, drill in DRILLS.items()}, indent=1))
         return 0
+    from fournines.console import screen
     from fournines.drills.catalog.no_fault import no_fault
     from fournines.drills.run.retarget import ROLES
     from fournines.drills.run.suites import SUITES
-    from fournines.report.console import screen
-    from fournines.report.drill.result_view import show_drills, show_no_fault, show_roles, show_suites
+    from fournines.drills.views.result_view import show_drills, show_no_fault, show_roles, show_suites
 
     show_drills(screen(), DRILLS.values())
     show_no_fault(screen(), no_fault())
@@ -239,8 +239,8 @@ def _series(selection: drilling.Selection, opened: Opened, runs: Path, yes: bool
     if as_json:
         print(json.dumps(view.as_data(), indent=1))
     else:
-        from fournines.report.console import screen
-        from fournines.report.drill.series_view import show_series
+        from fournines.console import screen
+        from fournines.drills.views.series_view import show_series
 
         show_series(screen(), view)
     tell(f"report: {series.folder / 'report.html'}")

@@ -11,13 +11,13 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from fournines.api import drilling
-from fournines.api.connection import Via
-from fournines.api.context import open_cluster
-from fournines.api.drilling import RUNS
 from fournines.cli.drill.shared import CloudOption, RegionOption, RunsOption, tell
 from fournines.cli.options import Json, MaybeFile, ViaOption, Yes, confirm
 from fournines.errors import DrillError, FourninesError
+from fournines.operations.connection import Via
+from fournines.operations.context import open_cluster
+from fournines.operations.drill import drilling
+from fournines.operations.drill.drilling import RUNS
 
 if TYPE_CHECKING:
     from fournines.drills.run.cleanup import Cleanup
@@ -45,7 +45,7 @@ def cleanup(
 
     Examples: `fournines drill cleanup` · `fournines drill cleanup --os-cloud prod --dry-run`
     """
-    from fournines.api.outside.cleanup import has_observed, has_records, left_by_runs, left_in_project
+    from fournines.operations.drill.cleanup import has_observed, has_records, left_by_runs, left_in_project
 
     def finish(cleanups: Sequence[Cleanup], done: str) -> int:
         return _finish(cleanups, done, dry_run=dry_run, yes=yes, as_json=as_json)

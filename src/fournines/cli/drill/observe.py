@@ -9,7 +9,6 @@ from typing import Annotated, TypeAlias
 
 import typer
 
-from fournines.api.drilling import RUNS
 from fournines.cli.drill.jobs import JobClients, JobOption, JobPause, Jobs, Settle, job_options
 from fournines.cli.drill.shared import CloudOption, RegionOption, RunsOption, print_result, tell
 from fournines.cli.options import Json, duration
@@ -17,6 +16,7 @@ from fournines.cluster.notation import Wrong, parse_duration
 from fournines.drills.model.outside import RAN_TO_ITS_END, ObserveOptions, Upload
 from fournines.drills.model.tenant import TenantOptions, TenantPath
 from fournines.errors import FourninesError, Interrupted
+from fournines.operations.drill.drilling import RUNS
 
 SHORTEST_INTERVAL_S = 0.1
 _RATES, _INSTANCE = "Load", "An instance's network and volume"
@@ -104,10 +104,10 @@ def observe(
     Examples: `fournines drill observe --os-cloud prod --within 30s --during './upgrade.sh'` ·
     `fournines drill observe --os-cloud prod --watch 15m --read-only`
     """
-    from fournines.api.outside import observing
     from fournines.cli.drill.terminal import watching
-    from fournines.report.console import screen
-    from fournines.report.drill.live_view import show_plan
+    from fournines.console import screen
+    from fournines.drills.views.live_view import show_plan
+    from fournines.operations.drill import observing
 
     skipped = {path.value for path in skip or ()}
     instance = TenantOptions(server, ssh_key, ssh_user, volume_device, image, flavor,
@@ -148,9 +148,9 @@ def _interval_s(typed: str) -> float | None:
 
 
 def _write_junit(folder: Path, file: Path) -> None:
-    from fournines.api.reporting import write_text
     from fournines.drills.store.reader import read_run
-    from fournines.report.drill.junit import junit
-    from fournines.report.drill.run_view import run_view
+    from fournines.drills.views.junit import junit
+    from fournines.drills.views.run_view import run_view
+    from fournines.operations.drill.reporting import write_text
 
     write_text(file, junit([run_view(read_run(folder))]))

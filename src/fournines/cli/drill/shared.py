@@ -32,8 +32,8 @@ def print_result(result: Result, as_json: bool) -> int:
     if as_json:
         print(json.dumps(result.as_data(), indent=1))
     else:
-        from fournines.report.console import screen
-        from fournines.report.drill.result_view import show_result
+        from fournines.console import screen
+        from fournines.drills.views.result_view import show_result
 
         show_result(screen(), result)
     return EXIT_CODES[result.verdict.truth]

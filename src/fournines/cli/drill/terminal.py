@@ -17,9 +17,9 @@ from dataclasses import dataclass
 from rich.live import Live
 from rich.text import Text
 
+from fournines.console import screen
 from fournines.drills.observe.live import LiveState
-from fournines.report.console import screen
-from fournines.report.drill.live_view import live_view
+from fournines.drills.views.live_view import live_view
 
 POLL_S = 0.2
 LONGEST_LABEL = 200

@@ -9,13 +9,13 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from fournines.api.connection import Via
-from fournines.api.context import file_or_new, open_cluster
 from fournines.cli.options import DryRun, JsonOperation, MaybeFile, SshConfig, Verbose, ViaOption, Yes
 from fournines.errors import FourninesError
+from fournines.operations.connection import Via
+from fournines.operations.context import file_or_new, open_cluster
 
 if TYPE_CHECKING:
-    from fournines.api.operations.backup.archive import Archive
+    from fournines.operations.backup.archive import Archive
 
 
 def add_to(app: typer.Typer) -> None:
@@ -40,8 +40,8 @@ def backup(
 
     Example: `fournines backup cluster.yaml --output /mnt/vault`
     """
-    from fournines.api.operations.backup import taking
     from fournines.cli.operations.run import run_operation
+    from fournines.operations.backup import taking
 
     operation = taking.backup(output, images=not no_images, via=via, ssh_config=ssh_config)
     return run_operation(open_cluster(file), operation, dry_run=dry_run, as_json=as_json, via=via,
@@ -62,8 +62,8 @@ def fetch_backup(
 
     Example: `fournines fetch-backup --from cmp1 --from cmp2`
     """
-    from fournines.api.operations.backup import fetching
     from fournines.cli.work import print_note
+    from fournines.operations.backup import fetching
 
     if hosts and file:
         raise FourninesError("--from needs no cluster file", hint="leave out one of them")
@@ -93,10 +93,10 @@ def restore(
 
     Example: `fournines restore prod-20270104T023000Z.tar.age cluster.yaml`
     """
-    from fournines.api.operations.backup import restoring, unpacking
-    from fournines.api.operations.backup.archive import read_archive
     from fournines.cli.operations.run import run_operation
     from fournines.cli.work import print_note
+    from fournines.operations.backup import restoring, unpacking
+    from fournines.operations.backup.archive import read_archive
 
     if check and (file or empty_ceph or dry_run):
         raise FourninesError("--check reads only the archive",
@@ -115,7 +115,7 @@ def restore(
 
 
 def _show(archive: Archive, *, as_json: bool) -> None:
-    from fournines.api.operations.backup.streams import size_text
+    from fournines.operations.backup.streams import size_text
 
     header = archive.header
     if as_json:

@@ -7,10 +7,10 @@ from typing import Annotated
 
 import typer
 
-from fournines.api.connection import Via
-from fournines.api.context import open_cluster
 from fournines.cli.operations.maintenance import NodeName
 from fournines.cli.options import DryRun, Json, JsonOperation, MaybeFile, SshConfig, Verbose, ViaOption, Yes
+from fournines.operations.connection import Via
+from fournines.operations.context import open_cluster
 
 app = typer.Typer(no_args_is_help=True, help="Replace or wipe a disk of Ceph, or prepare an external Ceph.")
 
@@ -33,8 +33,8 @@ def replace_disk(node: NodeName, file: MaybeFile = None,
     Examples: `fournines ceph replace-disk sto2` ·
     `fournines ceph replace-disk sto2 cloud.yaml --osd 7 --device /dev/sdf --dry-run`
     """
-    from fournines.api.operations import ceph
     from fournines.cli.operations.run import run_operation
+    from fournines.operations import ceph
 
     return run_operation(open_cluster(file), ceph.replace_disk(node, osd, device), dry_run=dry_run, yes=yes,
                          as_json=as_json, via=via, ssh_config=ssh_config, verbose=verbose)
@@ -54,8 +54,8 @@ def wipe_disk(node: NodeName, device: Annotated[str, typer.Argument(metavar="DEV
 
     Example: `fournines ceph wipe-disk sto2 /dev/sdf`
     """
-    from fournines.api.operations import ceph
     from fournines.cli.operations.run import run_operation
+    from fournines.operations import ceph
 
     return run_operation(open_cluster(file), ceph.wipe_disk(node, device, destroy_osd=destroy_osd),
                          dry_run=dry_run, yes=yes, as_json=as_json, via=via, ssh_config=ssh_config,
@@ -71,7 +71,7 @@ def external_setup(file: MaybeFile = None, as_json: Json = False) -> int:
 
     Example: `fournines ceph external-setup cloud.yaml > setup.sh`
     """
-    from fournines.api.operations import ceph
+    from fournines.operations import ceph
 
     commands = ceph.external_setup(open_cluster(file))
     print(json.dumps({"commands": commands}, indent=1) if as_json else "\n".join(commands))

@@ -6,8 +6,6 @@ from typing import Annotated
 
 import typer
 
-from fournines.api.connection import Via
-from fournines.api.context import open_cluster
 from fournines.cli.operations import node as node_group
 from fournines.cli.options import (
     DryRun,
@@ -21,6 +19,8 @@ from fournines.cli.options import (
     duration,
     open_for_restarts,
 )
+from fournines.operations.connection import Via
+from fournines.operations.context import open_cluster
 
 NodeName = Annotated[str, typer.Argument(metavar="NODE", help="The node, as named in the cluster file.")]
 
@@ -43,8 +43,8 @@ def drain(node: NodeName, file: MaybeFile = None, dry_run: DryRun = False, as_js
 
     Examples: `fournines node drain ctl1` · `fournines node drain cmp2 cluster.yaml --dry-run`
     """
-    from fournines.api.operations import maintenance
     from fournines.cli.operations.run import run_operation
+    from fournines.operations.nodes import maintenance
 
     return run_operation(open_for_restarts(file, work_timeout), maintenance.drain(node), dry_run=dry_run,
                          as_json=as_json, via=via, ssh_config=ssh_config, verbose=verbose, yes=yes)
@@ -57,8 +57,8 @@ def resume(node: NodeName, file: MaybeFile = None, dry_run: DryRun = False, as_j
 
     Example: `fournines node resume ctl1`
     """
-    from fournines.api.operations import maintenance
     from fournines.cli.operations.run import run_operation
+    from fournines.operations.nodes import maintenance
 
     return run_operation(open_cluster(file), maintenance.resume(node), dry_run=dry_run, as_json=as_json,
                          via=via, ssh_config=ssh_config, verbose=verbose, yes=yes)
@@ -81,8 +81,8 @@ def reboot(
 
     Examples: `fournines reboot` · `fournines reboot cluster.yaml --node ctl1 --node ctl2 --yes`
     """
-    from fournines.api.operations import maintenance
     from fournines.cli.operations.run import run_operation
+    from fournines.operations.nodes import maintenance
 
     operation = maintenance.reboot(nodes or (), within_s=duration("--wait", wait, "120m"))
     return run_operation(open_for_restarts(file, work_timeout), operation, dry_run=dry_run, yes=yes,

@@ -6,10 +6,10 @@ from typing import Annotated
 
 import typer
 
-from fournines.api.connection import Via
-from fournines.api.context import open_cluster
 from fournines.cli.operations import node as node_group
 from fournines.cli.options import ClusterOption, DryRun, JsonOperation, SshConfig, Verbose, ViaOption, Yes
+from fournines.operations.connection import Via
+from fournines.operations.context import open_cluster
 
 
 def register() -> None:
@@ -30,8 +30,8 @@ def replace(nodes: Annotated[list[str], typer.Argument(metavar="NODE...", help="
 
     Examples: `fournines node replace ctl1` · `fournines node replace cmp2 --cluster cloud.yaml --dry-run`
     """
-    from fournines.api.operations.members import replace_nodes
     from fournines.cli.operations.run import run_operation
+    from fournines.operations.nodes.members import replace_nodes
 
     return run_operation(open_cluster(cluster), replace_nodes(*nodes), dry_run=dry_run, yes=yes,
                          as_json=as_json, via=via, ssh_config=ssh_config, verbose=verbose)
@@ -50,8 +50,8 @@ def remove(nodes: Annotated[list[str], typer.Argument(
 
     Examples: `fournines node remove cmp3` · `fournines node remove ctl4 ctl5 --cluster cloud.yaml --yes`
     """
-    from fournines.api.operations.members import remove_nodes
     from fournines.cli.operations.run import run_operation
+    from fournines.operations.nodes.members import remove_nodes
 
     return run_operation(open_cluster(cluster), remove_nodes(*nodes), dry_run=dry_run, yes=yes,
                          as_json=as_json, via=via, ssh_config=ssh_config, verbose=verbose)

@@ -6,8 +6,6 @@ from typing import Annotated
 
 import typer
 
-from fournines.api.connection import Via
-from fournines.api.context import open_cluster
 from fournines.cli.options import (
     DryRun,
     JsonOperation,
@@ -18,6 +16,8 @@ from fournines.cli.options import (
     Yes,
     duration,
 )
+from fournines.operations.connection import Via
+from fournines.operations.context import open_cluster
 
 
 def add_to(app: typer.Typer) -> None:
@@ -43,8 +43,8 @@ def repair(
 
     Examples: `fournines repair --dry-run` · `fournines repair --older-than 5m --id 6f1c…`
     """
-    from fournines.api.operations.repair import repair as operation
     from fournines.cli.operations.run import run_operation
+    from fournines.operations.repair import repair as operation
 
     older_than_s = None if older_than is None else duration("--older-than", older_than, "525600m")
     return run_operation(open_cluster(file), operation(ids or (), older_than_s=older_than_s), dry_run=dry_run,

@@ -8,8 +8,6 @@ from typing import Annotated
 
 import typer
 
-from fournines.api.connection import Via, is_lab
-from fournines.api.context import open_cluster
 from fournines.cli.options import (
     DryRun,
     JsonOperation,
@@ -22,6 +20,8 @@ from fournines.cli.options import (
     open_for_restarts,
 )
 from fournines.cluster.rotation import Accounts
+from fournines.operations.connection import Via, is_lab
+from fournines.operations.context import open_cluster
 
 Install = Annotated[bool, typer.Option(
     "--apply", help="Also install them on the nodes, after asking. The cluster must be healthy.")]
@@ -85,8 +85,8 @@ def passwords(
 
     Examples: `fournines rotate passwords --dry-run` · `fournines rotate passwords --only database`
     """
-    from fournines.api.operations.rotation import rotate_passwords
     from fournines.cli.operations.run import run_operation
+    from fournines.operations.rotate.rotation import rotate_passwords
 
     opened = open_for_restarts(file, work_timeout)
     return run_operation(opened, rotate_passwords(only or (), on_lab=is_lab(opened, via)), dry_run=dry_run,
@@ -108,8 +108,8 @@ def accounts(
 
     Examples: `fournines rotate accounts --dry-run` · `fournines rotate accounts --only drills`
     """
-    from fournines.api.operations.rotation import rotate_accounts
     from fournines.cli.operations.run import run_operation
+    from fournines.operations.rotate.rotation import rotate_accounts
 
     opened = open_for_restarts(file, work_timeout)
     return run_operation(opened, rotate_accounts(only or (), on_lab=is_lab(opened, via)), dry_run=dry_run,
@@ -131,8 +131,8 @@ def admin(
 
     Examples: `fournines rotate admin` · `fournines rotate admin --password-file new.txt`
     """
-    from fournines.api.operations.administrator import rotate_admin_password
     from fournines.cli.operations.run import run_operation
+    from fournines.operations.rotate.administrator import rotate_admin_password
 
     opened = open_cluster(file)
     return run_operation(opened, rotate_admin_password(password_file, on_lab=is_lab(opened, via)), yes=yes,
@@ -146,8 +146,8 @@ def corosync(file: MaybeFile = None, dry_run: DryRun = False, as_json: JsonOpera
 
     Example: `fournines rotate corosync`
     """
-    from fournines.api.operations.rotation import rotate_corosync_key
     from fournines.cli.operations.run import run_operation
+    from fournines.operations.rotate.rotation import rotate_corosync_key
 
     return run_operation(open_cluster(file), rotate_corosync_key(), dry_run=dry_run, as_json=as_json, via=via,
                          ssh_config=ssh_config, verbose=verbose, yes=yes)
@@ -165,8 +165,8 @@ def cookie(
 
     Example: `fournines rotate cookie`
     """
-    from fournines.api.operations.rotation import rotate_cookie
     from fournines.cli.operations.run import run_operation
+    from fournines.operations.rotate.rotation import rotate_cookie
 
     opened = open_for_restarts(file, work_timeout)
     return run_operation(opened, rotate_cookie(on_lab=is_lab(opened, via)), dry_run=dry_run,
@@ -185,8 +185,8 @@ def shared_keys(
 
     Example: `fournines rotate shared-keys --dry-run`
     """
-    from fournines.api.operations.rotation import rotate_shared_keys
     from fournines.cli.operations.run import run_operation
+    from fournines.operations.rotate.rotation import rotate_shared_keys
 
     opened = open_for_restarts(file, work_timeout)
     return run_operation(opened, rotate_shared_keys(on_lab=is_lab(opened, via)), dry_run=dry_run,
@@ -208,8 +208,8 @@ def ceph_keys(
 
     Examples: `fournines rotate ceph-keys --dry-run` · `fournines rotate ceph-keys --only instances`
     """
-    from fournines.api.operations.ceph_rotation import rotate_ceph_keys
     from fournines.cli.operations.run import run_operation
+    from fournines.operations.rotate.ceph_rotation import rotate_ceph_keys
 
     opened = open_for_restarts(file, work_timeout)
     return run_operation(opened, rotate_ceph_keys(only or (), on_lab=is_lab(opened, via)), dry_run=dry_run,
@@ -231,8 +231,8 @@ def data_keys(
 
     Examples: `fournines rotate data-keys --dry-run` · `fournines rotate data-keys --only keystone`
     """
-    from fournines.api.operations.data_key_rotation import rotate_data_keys
     from fournines.cli.operations.run import run_operation
+    from fournines.operations.rotate.data_key_rotation import rotate_data_keys
 
     opened = open_for_restarts(file, work_timeout)
     return run_operation(opened, rotate_data_keys(only or (), on_lab=is_lab(opened, via)), dry_run=dry_run,
@@ -253,8 +253,8 @@ def node(
 
     Examples: `fournines rotate node cmp1 --dry-run` · `fournines rotate node ctl2 cluster.yaml`
     """
-    from fournines.api.operations.node_rotation import rotate_node
     from fournines.cli.operations.run import run_operation
+    from fournines.operations.rotate.node_rotation import rotate_node
 
     opened = open_for_restarts(file, work_timeout)
     return run_operation(opened, rotate_node(name, on_lab=is_lab(opened, via)), dry_run=dry_run,
@@ -271,8 +271,8 @@ def fernet(file: MaybeFile = None, install: Install = False, dry_run: DryRun = F
 
     Examples: `fournines rotate fernet --apply` · `fournines rotate fernet && fournines apply`
     """
-    from fournines.api.operations.rotation import rotate_fernet_keys
     from fournines.cli.operations.run import run_operation
+    from fournines.operations.rotate.rotation import rotate_fernet_keys
 
     return run_operation(open_cluster(file), rotate_fernet_keys(install=install), dry_run=dry_run, yes=yes,
                          as_json=as_json, via=via, ssh_config=ssh_config, verbose=verbose)
@@ -289,8 +289,8 @@ def certificates(file: MaybeFile = None, install: Install = False, dry_run: DryR
 
     Examples: `fournines rotate certificates --apply` · `fournines rotate certificates && fournines apply`
     """
-    from fournines.api.operations.rotation import renew_certificates
     from fournines.cli.operations.run import run_operation
+    from fournines.operations.rotate.rotation import renew_certificates
 
     return run_operation(open_cluster(file), renew_certificates(install=install), dry_run=dry_run, yes=yes,
                          as_json=as_json, via=via, ssh_config=ssh_config, verbose=verbose)
@@ -306,8 +306,8 @@ def public_certificate(file: MaybeFile = None, dry_run: DryRun = False, yes: Yes
 
     Examples: `fournines rotate public-certificate` · `fournines rotate public-certificate --dry-run`
     """
-    from fournines.api.operations.public_certificate import install_public_certificate
     from fournines.cli.operations.run import run_operation
+    from fournines.operations.rotate.public_certificate import install_public_certificate
 
     return run_operation(open_cluster(file), install_public_certificate(), dry_run=dry_run, yes=yes,
                          as_json=as_json, via=via, ssh_config=ssh_config, verbose=verbose)
@@ -329,8 +329,8 @@ def ca(
 
     Examples: `fournines rotate ca --prepare` · `fournines rotate ca`
     """
-    from fournines.api.operations.certificates import replace_ca
     from fournines.cli.operations.run import run_operation
+    from fournines.operations.rotate.certificates import replace_ca
 
     opened = open_for_restarts(file, work_timeout)
     return run_operation(opened, replace_ca(prepare=prepare, on_lab=is_lab(opened, via)), dry_run=dry_run,

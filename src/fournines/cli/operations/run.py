@@ -9,17 +9,17 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from fournines.api.connection import Via
-from fournines.api.context import Opened
-from fournines.api.operations.running import operate, preview
 from fournines.cli.options import confirm
 from fournines.cli.work import EXIT_CODES, READER_GONE, print_json, print_note
+from fournines.console import screen
+from fournines.operations.connection import Via
+from fournines.operations.context import Opened
+from fournines.operations.running import operate, preview
 from fournines.report.cluster.operation_view import OperationView, show_preview
-from fournines.report.console import screen
 
 if TYPE_CHECKING:
-    from fournines.api.operations.operation import Operation
     from fournines.engine.events import Event
+    from fournines.operations.operation import Operation
 
 
 def run_operation(opened: Opened, operation: Operation, *, dry_run: bool, as_json: bool, via: Via,

@@ -6,7 +6,6 @@ from typing import Annotated
 
 import typer
 
-from fournines.api.connection import Via
 from fournines.cli.options import (
     DryRun,
     JsonOperation,
@@ -18,6 +17,7 @@ from fournines.cli.options import (
     Yes,
     open_for_restarts,
 )
+from fournines.operations.connection import Via
 
 
 def add_to(app: typer.Typer) -> None:
@@ -53,8 +53,8 @@ def upgrade(
     Examples: `fournines upgrade --dry-run` · `fournines upgrade --node ctl1` · `fournines upgrade
     --stop-after-first` · `fournines upgrade --rollback`
     """
-    from fournines.api.operations.upgrade import upgrade as operation
     from fournines.cli.operations.run import run_operation
+    from fournines.operations.upgrading.upgrade import upgrade as operation
 
     chosen = operation(nodes or (), refresh=not no_refresh, stop_after_first=stop_after_first,
                        rollback=rollback)

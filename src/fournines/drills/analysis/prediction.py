@@ -28,7 +28,7 @@ from fournines.drills.model.settings import (
     listing_path,
 )
 from fournines.errors import ClusterFileError
-from fournines.layers.api.services import SERVICES
+from fournines.layers.openstack.services import SERVICES
 
 CHAIN_PATHS: Mapping[str, tuple[str, ...]] = {
     SQL_STANDING: (STANDING,), SQL_NEW: (NEW,), AMQP: (PUBLISHER,), KEYSTONE: (API, ONE_KEYSTONE),

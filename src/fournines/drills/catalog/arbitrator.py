@@ -8,7 +8,7 @@ from __future__ import annotations
 from fournines.drills.catalog.processes import Process
 from fournines.drills.faults.kinds import cut, freeze, power_off
 from fournines.drills.model.drill import Drill, Target
-from fournines.layers.membership.arbitrator import QDEVICE_UNIT, QNETD_UNIT
+from fournines.layers.pacemaker.arbitrator import QDEVICE_UNIT, QNETD_UNIT
 
 _PROCESSES = (
     Process("qnetd", "corosync-qnetd on the arbitrator", Target.ARBITRATOR, QNETD_UNIT, "membership",

@@ -10,16 +10,16 @@ from fournines.distros import Layout
 from fournines.drills.catalog.processes import Process
 from fournines.drills.faults.kinds import hang, kill
 from fournines.drills.model.drill import Drill, Target
-from fournines.layers.api.agent_check import UNIT as AGENT_CHECK
-from fournines.layers.api.services.telemetry.ceilometer import UNIT as CEILOMETER
-from fournines.layers.cache.artifacts import WATCHDOG_UNIT as CACHE_WATCHDOG
-from fournines.layers.database.artifacts import HEALTH_UNIT as DATABASE_HEALTH
-from fournines.layers.database.artifacts import WATCHDOG_UNIT as DATABASE_WATCHDOG
-from fournines.layers.images.artifacts import GLUSTERD_UNIT, MOUNT_UNIT
-from fournines.layers.images.artifacts import WATCHDOG_UNIT as COPY_WATCHDOG
-from fournines.layers.loadbalancer.vrrp_quorum import UNIT as VRRP_QUORUM
-from fournines.layers.messaging.artifacts import WATCHDOG_UNIT as BROKER_WATCHDOG
-from fournines.layers.network.artifacts import AGENTS
+from fournines.layers.glusterfs.artifacts import GLUSTERD_UNIT, MOUNT_UNIT
+from fournines.layers.glusterfs.artifacts import WATCHDOG_UNIT as COPY_WATCHDOG
+from fournines.layers.haproxy.vrrp_quorum import UNIT as VRRP_QUORUM
+from fournines.layers.linuxbridge.artifacts import AGENTS
+from fournines.layers.mariadb.artifacts import HEALTH_UNIT as DATABASE_HEALTH
+from fournines.layers.mariadb.artifacts import WATCHDOG_UNIT as DATABASE_WATCHDOG
+from fournines.layers.memcached.artifacts import WATCHDOG_UNIT as CACHE_WATCHDOG
+from fournines.layers.openstack.agent_check import UNIT as AGENT_CHECK
+from fournines.layers.openstack.services.ceilometer import UNIT as CEILOMETER
+from fournines.layers.rabbitmq.artifacts import WATCHDOG_UNIT as BROKER_WATCHDOG
 
 _PORT_MAPPER = "epmd.service"   # socket-activated
 _BRICK = "glusterfsd"           # started by glusterd, in the same unit

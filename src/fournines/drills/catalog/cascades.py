@@ -7,10 +7,10 @@ from __future__ import annotations
 
 from fournines.drills.faults.kinds import hang, kill, power_off
 from fournines.drills.model.drill import Drill, Target
-from fournines.layers.api.services.keystone import UNIT as KEYSTONE
-from fournines.layers.database.artifacts import MARIADB_UNIT
-from fournines.layers.loadbalancer.artifacts import HAPROXY_UNIT, KEEPALIVED_UNIT
-from fournines.layers.messaging.artifacts import BROKER_UNIT
+from fournines.layers.haproxy.artifacts import HAPROXY_UNIT, KEEPALIVED_UNIT
+from fournines.layers.mariadb.artifacts import MARIADB_UNIT
+from fournines.layers.openstack.services.keystone import UNIT as KEYSTONE
+from fournines.layers.rabbitmq.artifacts import BROKER_UNIT
 
 DRILLS = (
     Drill("power-off-then-kill-haproxy",

@@ -16,11 +16,11 @@ from fournines.drills.faults.kinds import (
     wrong_fencing_password,
 )
 from fournines.drills.model.drill import Drill, Target
-from fournines.layers.database.artifacts import DATADIR as DATABASE_VOLUME
-from fournines.layers.database.artifacts import MARIADB_UNIT
-from fournines.layers.membership.units import COROSYNC_UNIT, PACEMAKER_UNIT
-from fournines.layers.membership.watchdog import UNIT as SBD_UNIT
-from fournines.layers.messaging.artifacts import DATADIR as BROKER_VOLUME
+from fournines.layers.mariadb.artifacts import DATADIR as DATABASE_VOLUME
+from fournines.layers.mariadb.artifacts import MARIADB_UNIT
+from fournines.layers.pacemaker.units import COROSYNC_UNIT, PACEMAKER_UNIT
+from fournines.layers.pacemaker.watchdog import UNIT as SBD_UNIT
+from fournines.layers.rabbitmq.artifacts import DATADIR as BROKER_VOLUME
 
 _PROCESSES = (
     Process("corosync-on-vip-holder", "Corosync on the VIP holder",

@@ -9,13 +9,13 @@ from fournines.cluster.timers.chains import ACTIVE_ACTIVE
 from fournines.cluster.topology import CONTROLLER
 from fournines.drills.faults.kinds import blackhole, hang, kill, restart, stop
 from fournines.drills.model.drill import Drill, Fault, Target
-from fournines.layers.api.services import SERVICES, VARIANTS
-from fournines.layers.api.services.service import ApiService
-from fournines.layers.api.settings import IDENTITY_PORT
-from fournines.layers.cache.artifacts import UNIT as MEMCACHED
-from fournines.layers.database.artifacts import MARIADB_UNIT
-from fournines.layers.loadbalancer.artifacts import HAPROXY_UNIT, KEEPALIVED_UNIT
-from fournines.layers.messaging.artifacts import BROKER_UNIT
+from fournines.layers.haproxy.artifacts import HAPROXY_UNIT, KEEPALIVED_UNIT
+from fournines.layers.mariadb.artifacts import MARIADB_UNIT
+from fournines.layers.memcached.artifacts import UNIT as MEMCACHED
+from fournines.layers.openstack.service import ApiService
+from fournines.layers.openstack.services import SERVICES, VARIANTS
+from fournines.layers.openstack.settings import IDENTITY_PORT
+from fournines.layers.rabbitmq.artifacts import BROKER_UNIT
 
 
 @dataclass(frozen=True, slots=True)

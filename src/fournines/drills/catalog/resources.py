@@ -16,12 +16,12 @@ from fournines.drills.faults.kinds import (
     starve,
 )
 from fournines.drills.model.drill import Drill, Target
-from fournines.layers.api.services.glance import UNIT as GLANCE
-from fournines.layers.api.services.keystone import UNIT as KEYSTONE
-from fournines.layers.database.artifacts import DATADIR, MARIADB_UNIT
-from fournines.layers.membership.arbitrator import NSS, QDEVICE_UNIT, QNETD_UNIT
-from fournines.layers.messaging.artifacts import BROKER_UNIT
-from fournines.layers.messaging.artifacts import DATADIR as BROKER_VOLUME
+from fournines.layers.mariadb.artifacts import DATADIR, MARIADB_UNIT
+from fournines.layers.openstack.services.glance import UNIT as GLANCE
+from fournines.layers.openstack.services.keystone import UNIT as KEYSTONE
+from fournines.layers.pacemaker.arbitrator import NSS, QDEVICE_UNIT, QNETD_UNIT
+from fournines.layers.rabbitmq.artifacts import BROKER_UNIT
+from fournines.layers.rabbitmq.artifacts import DATADIR as BROKER_VOLUME
 
 BROKER_DATA, GLANCE_DATA = "/var/lib/rabbitmq", "/var/lib/glance"
 _WRONG_PASSWORD = "Environment=OS_DATABASE__CONNECTION=mysql+pymysql://keystone:wrong@{vip}/keystone"  # noqa: S105

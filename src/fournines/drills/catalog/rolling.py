@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from fournines.drills.faults.kinds import restart
 from fournines.drills.model.drill import Drill, Target
-from fournines.layers.api.services.keystone import UNIT as KEYSTONE
-from fournines.layers.database.artifacts import MARIADB_UNIT
-from fournines.layers.loadbalancer.artifacts import HAPROXY_UNIT
-from fournines.layers.messaging.artifacts import BROKER_UNIT
+from fournines.layers.haproxy.artifacts import HAPROXY_UNIT
+from fournines.layers.mariadb.artifacts import MARIADB_UNIT
+from fournines.layers.openstack.services.keystone import UNIT as KEYSTONE
+from fournines.layers.rabbitmq.artifacts import BROKER_UNIT
 
 TURN_S = 5.0   # the least time between two restarts
 

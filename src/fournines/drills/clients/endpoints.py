@@ -22,15 +22,15 @@ from fournines.drills.model.settings import (
     listing_path,
     often_enough,
 )
-from fournines.layers import backends, tls
-from fournines.layers.api.records import DRILL_PROJECT, DRILL_SECRET, DRILL_USER
-from fournines.layers.api.services import chosen
-from fournines.layers.api.settings import DOMAIN, IDENTITY_PORT, SQL_PORT, api_vip, is_active_passive
-from fournines.layers.api.spec import ApiSpec
-from fournines.layers.database import DRILL as SQL_ACCOUNT
-from fournines.layers.database.spec import DatabaseSpec
-from fournines.layers.messaging.accounts import DRILL_ACCOUNT, DRILL_VHOST
-from fournines.layers.messaging.spec import MessagingSpec
+from fournines.layers.common import backends, tls
+from fournines.layers.mariadb import DRILL as SQL_ACCOUNT
+from fournines.layers.mariadb.spec import DatabaseSpec
+from fournines.layers.openstack.services import chosen
+from fournines.layers.openstack.services.keystone.records import DRILL_PROJECT, DRILL_SECRET, DRILL_USER
+from fournines.layers.openstack.settings import DOMAIN, IDENTITY_PORT, SQL_PORT, api_vip, is_active_passive
+from fournines.layers.openstack.spec import ApiSpec
+from fournines.layers.rabbitmq.accounts import DRILL_ACCOUNT, DRILL_VHOST
+from fournines.layers.rabbitmq.spec import MessagingSpec
 
 MANY_SERVICES = 4   # besides Keystone
 

@@ -10,10 +10,10 @@ from ipaddress import IPv4Address
 from fournines.cluster.topology import Cluster
 from fournines.drills.model.drill import Act, Direction, Fault
 from fournines.errors import Refused
-from fournines.layers.images.spec import ImagesSpec
-from fournines.layers.membership.fencing import SECRETS, devices, secrets
-from fournines.layers.membership.spec import MembershipSpec
-from fournines.layers.messaging.artifacts import query_address
+from fournines.layers.glusterfs.spec import ImagesSpec
+from fournines.layers.pacemaker.fencing import SECRETS, devices, secrets
+from fournines.layers.pacemaker.spec import MembershipSpec
+from fournines.layers.rabbitmq.artifacts import query_address
 
 _WORDS = {Act.BLACKHOLE: "blackhole", Act.HURRY: "remove delay", Act.UNREACH: "block route to",
           Act.REACH: "restore route to", Act.FALSIFY: "set wrong passwords in",

@@ -6,7 +6,7 @@ rabbitmqctl(8).
 
 from __future__ import annotations
 
-from fournines.layers.messaging.health import asking
+from fournines.layers.rabbitmq.health import asking
 
 RAISE = "vm_memory_monitor:set_vm_memory_high_watermark({absolute, 1000000})."
 CLEAR = ("{ok, Limit} = application:get_env(rabbit, vm_memory_high_watermark), "

@@ -28,8 +28,8 @@ from fournines.engine.observe import consulted, observe, observe_paced
 from fournines.engine.verify import Checked, verify, verify_one
 from fournines.findings import Finding, Severity
 from fournines.layers import LAYERS
-from fournines.nodes.channel import Transport
-from fournines.nodes.node import Node
+from fournines.transport.channel import Transport
+from fournines.transport.node import Node
 
 _TIMEOUT = re.compile(r"no answer \([^;]*(not done within|timed out)")
 

@@ -10,7 +10,7 @@ from contextlib import asynccontextmanager
 from fournines.blueprint.requests import Run
 from fournines.drills.checkers.instances import Sighting
 from fournines.errors import Unreachable
-from fournines.nodes.node import Node
+from fournines.transport.node import Node
 
 PERIOD_S, ANSWER_S = 2.0, 10.0
 

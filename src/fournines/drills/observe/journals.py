@@ -22,7 +22,7 @@ from fournines.drills.observe.pacemaker_log import (
 )
 from fournines.drills.observe.sampling import Sampling
 from fournines.errors import Unreachable
-from fournines.nodes.node import Node
+from fournines.transport.node import Node
 
 
 @dataclass(frozen=True, slots=True)

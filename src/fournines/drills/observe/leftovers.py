@@ -18,10 +18,10 @@ from fournines.drills.model.drill import Act, Fault
 from fournines.drills.model.verdict import Verdict
 from fournines.engine.compile import Blueprint
 from fournines.errors import Unreachable
-from fournines.layers.database.artifacts import MARIADB_UNIT
-from fournines.layers.membership.units import COROSYNC_UNIT, PACEMAKER_UNIT
-from fournines.layers.membership.watchdog import UNIT as SBD_UNIT
-from fournines.nodes.node import Node
+from fournines.layers.mariadb.artifacts import MARIADB_UNIT
+from fournines.layers.pacemaker.units import COROSYNC_UNIT, PACEMAKER_UNIT
+from fournines.layers.pacemaker.watchdog import UNIT as SBD_UNIT
+from fournines.transport.node import Node
 
 FULL_PERCENT = 95
 DATA = ("/var/lib/mysql", "/var/lib/rabbitmq", "/var/lib/glance", "/var/log")

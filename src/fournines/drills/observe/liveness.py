@@ -18,12 +18,12 @@ from dataclasses import dataclass, replace
 from fournines.blueprint.requests import Failed, Reply, Run
 from fournines.engine.compile import Blueprint
 from fournines.errors import Unreachable
-from fournines.layers.api.health import health_probe
-from fournines.layers.api.services.cinder import SERVICE as CINDER
-from fournines.layers.api.services.neutron import SERVICE as NEUTRON
-from fournines.layers.database.health import STATE
-from fournines.layers.messaging.health import BROKER
-from fournines.nodes.node import Node
+from fournines.layers.mariadb.health import STATE
+from fournines.layers.openstack.health import health_probe
+from fournines.layers.openstack.services.cinder import SERVICE as CINDER
+from fournines.layers.openstack.services.neutron import SERVICE as NEUTRON
+from fournines.layers.rabbitmq.health import BROKER
+from fournines.transport.node import Node
 
 _CONSUMERS = (
     # The queue's leader answers if necessary. Expiring queues (reply and fanout) are left out, because they

@@ -29,7 +29,7 @@ ROUTES, MOUNTS, DRBD = "/proc/net/fib_trie", "/proc/self/mountinfo", "/proc/drbd
 DATABASE, BROKERS, COROSYNC = "database", "brokers", "corosync"
 STATE_PERIOD_S = 0.5
 BROKER_PERIOD_S, BROKER_TIMEOUT_S = 1.0, 5   # each query costs about 8 ms of CPU
-# A booting broker may be asked only for its boot state; see layers/messaging/node/status.erl.
+# A booting broker may be asked only for its boot state; see layers/rabbitmq/node/status.erl.
 # A blank broker is a cluster of one until it has joined, and that is no second majority.
 BROKER_QUESTION = """
 Running = case rabbit_boot_state:get() of ready -> rabbit_mnesia:cluster_nodes(running); _ -> [] end,

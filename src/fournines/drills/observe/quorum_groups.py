@@ -9,8 +9,8 @@ from fournines.cluster.topology import Cluster
 from fournines.drills.clients.endpoints import is_one
 from fournines.drills.model.groups import BROKERS, COROSYNC, DATABASE
 from fournines.engine.compile import Blueprint
-from fournines.layers.database.health import STATE
-from fournines.layers.messaging.artifacts import query_address
+from fournines.layers.mariadb.health import STATE
+from fournines.layers.rabbitmq.artifacts import query_address
 
 Majorities = Mapping[str, Mapping[str, str]]
 """For each group and node, the address to query."""

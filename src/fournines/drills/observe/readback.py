@@ -9,7 +9,7 @@ from fournines.drills.checkers.bank import BankState
 from fournines.drills.clients.workloads.transactions import Exchange, Insert, Transfer
 from fournines.drills.model.settings import SqlSettings
 from fournines.errors import Unreachable
-from fournines.nodes.node import Node
+from fournines.transport.node import Node
 
 PAGE = 2000                # rows per reply, well below the agent's output limit
 READ_TIMEOUT_S = 30.0

@@ -14,12 +14,12 @@ from fournines.drills.model.settings import ClientSettings
 from fournines.engine.compile import Blueprint
 from fournines.engine.observe import consulted, observe
 from fournines.errors import Unreachable
-from fournines.layers.api.active_passive import resource
-from fournines.layers.api.services.keystone import SERVICE as KEYSTONE
-from fournines.layers.messaging.accounts import DRILL_VHOST
-from fournines.layers.messaging.health import BROKER
-from fournines.layers.network.artifacts import AGENTS
-from fournines.nodes.node import Node
+from fournines.layers.linuxbridge.artifacts import AGENTS
+from fournines.layers.openstack.active_passive import resource
+from fournines.layers.openstack.services.keystone import SERVICE as KEYSTONE
+from fournines.layers.rabbitmq.accounts import DRILL_VHOST
+from fournines.layers.rabbitmq.health import BROKER
+from fournines.transport.node import Node
 
 Find = Callable[[Target, ClientSettings], Awaitable[tuple[str, ...]]]
 """Returns the nodes that have the target's role. In a healthy cluster that is one."""

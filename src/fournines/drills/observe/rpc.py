@@ -13,8 +13,8 @@ from fournines.drills.clients.line_service import LineService, Pipe
 from fournines.drills.clients.workloads.workload import Reply
 from fournines.drills.observe.node_rpc import READY
 from fournines.errors import Unreachable
-from fournines.nodes.channel import Channel, Transport
-from fournines.nodes.pipe import send_program
+from fournines.transport.channel import Channel, Transport
+from fournines.transport.pipe import send_program
 
 START_TIMEOUT_S = 90.0
 

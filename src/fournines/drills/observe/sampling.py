@@ -19,8 +19,8 @@ from fournines.drills.model.groups import DATABASE
 from fournines.drills.observe.node_sampler import READY
 from fournines.drills.observe.quorum_groups import Majorities
 from fournines.errors import Unreachable
-from fournines.nodes.channel import Channel, Transport
-from fournines.nodes.pipe import send_program
+from fournines.transport.channel import Channel, Transport
+from fournines.transport.pipe import send_program
 
 PERIOD_S = 0.1
 PING_S = 0.5

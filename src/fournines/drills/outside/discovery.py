@@ -18,8 +18,8 @@ from fournines.drills.clients.workloads.http import authenticate, client_of
 from fournines.drills.model.settings import KeystoneSettings, listing_path
 from fournines.drills.outside.credentials import Account
 from fournines.errors import Refused
-from fournines.layers.api.services import SERVICES, descriptions
-from fournines.layers.api.services.service import ApiService
+from fournines.layers.openstack.service import ApiService
+from fournines.layers.openstack.services import SERVICES, descriptions
 
 PATIENT = httpx.Timeout(30.0, connect=10.0)
 NEWEST_COMPUTE = (2, 60)   # the microversion that the clients are written for

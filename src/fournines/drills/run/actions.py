@@ -18,7 +18,7 @@ from fournines.drills.model.drill import LINK_ACTS, MACHINE_ACTS, Act, Effect
 from fournines.drills.observe.environment import Environment, Powered
 from fournines.engine.wait import wait_until
 from fournines.errors import DrillError, GateTimeout, LabError, Unreachable
-from fournines.layers.membership.units import PACEMAKER_UNIT
+from fournines.layers.pacemaker.units import PACEMAKER_UNIT
 
 Done = TypeVar("Done")
 UP_TIMEOUT_S = 120.0

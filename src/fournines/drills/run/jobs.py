@@ -20,7 +20,7 @@ from fournines.drills.model.jobs import (
 )
 from fournines.drills.run.preflight import Progress
 from fournines.errors import DrillError, Refused
-from fournines.layers.api.services import SERVICES, chosen, descriptions
+from fournines.layers.openstack.services import SERVICES, chosen, descriptions
 
 POLL_S, TELL_EVERY_S = 0.5, 30.0
 

@@ -11,7 +11,7 @@ from fournines.drills.observe.environment import Machine
 from fournines.drills.observe.pacemaker_log import since
 from fournines.drills.store.writer import RunFolder
 from fournines.errors import Unreachable
-from fournines.nodes.node import Node
+from fournines.transport.node import Node
 
 CONSOLE_LINES = 400
 JOURNAL_TIMEOUT_S = 30.0

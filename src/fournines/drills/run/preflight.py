@@ -17,9 +17,9 @@ from fournines.drills.run.retarget import redirected, refuse_what_makes_no_sense
 from fournines.drills.store.writer import RunFolder, armed, broken_by
 from fournines.engine.wait import wait_until
 from fournines.errors import Refused
-from fournines.layers.api.services import chosen
-from fournines.layers.api.spec import ApiSpec
-from fournines.layers.membership import watchdog
+from fournines.layers.openstack.services import chosen
+from fournines.layers.openstack.spec import ApiSpec
+from fournines.layers.pacemaker import watchdog
 
 Progress = Callable[[str], None]
 

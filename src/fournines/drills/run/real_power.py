@@ -7,7 +7,6 @@ import socket
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 
-from fournines.artifacts.document import text_of
 from fournines.blueprint.contribution import Members
 from fournines.cluster.fencing_speed import NO_POWER_SWITCH, WATCHDOG
 from fournines.cluster.notation import Wrong
@@ -19,8 +18,9 @@ from fournines.drills.model.schedule import Window
 from fournines.drills.observe.environment import Environment
 from fournines.drills.observe.sampling import Sampling
 from fournines.errors import Refused
-from fournines.layers.membership import fencing
-from fournines.layers.membership.spec import FencingDevice, MembershipSpec
+from fournines.formats.document import text_of
+from fournines.layers.pacemaker import fencing
+from fournines.layers.pacemaker.spec import FencingDevice, MembershipSpec
 
 BOOT_S = 900.0      # more time to recover: a server's firmware alone takes minutes
 SWITCH_S = 15.0     # from the start of an agent until the power is gone, at most, as a rule

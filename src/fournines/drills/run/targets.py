@@ -19,7 +19,7 @@ from fournines.drills.observe.sampling import Sampling
 from fournines.drills.run import actions
 from fournines.drills.run.injector import NodeFault
 from fournines.errors import DrillError, Refused
-from fournines.nodes.node import Node
+from fournines.transport.node import Node
 
 ATTEMPTS = 15
 FRESH_S = 1.0   # the greatest age of a sample that identifies the VIP holder

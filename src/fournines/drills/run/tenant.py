@@ -22,8 +22,8 @@ from fournines.drills.observe.rpc import RpcSettings, RpcWorkload
 from fournines.drills.run.preflight import Progress
 from fournines.durable import write_durably
 from fournines.errors import Refused
-from fournines.layers.instances.spec import InstancesSpec
-from fournines.layers.messaging.accounts import DRILL_ACCOUNT, DRILL_VHOST
+from fournines.layers.pacemaker_remote.spec import InstancesSpec
+from fournines.layers.rabbitmq.accounts import DRILL_ACCOUNT, DRILL_VHOST
 
 GUEST_USER = "guest"
 KEY_FILE = "drills_ssh_key"

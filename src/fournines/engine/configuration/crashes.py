@@ -24,7 +24,7 @@ from fournines.blueprint.requests import (
 from fournines.blueprint.steps import Step
 from fournines.engine.configuration.watched import paths_in
 from fournines.errors import NodeError, RequestFailed
-from fournines.nodes.node import Node
+from fournines.transport.node import Node
 
 IDLE_S = 8.0   # Nova sleeps for 5 s before it exits
 _IDLE_TICKS = 40   # hundredths of a second of CPU time within that

@@ -14,9 +14,9 @@ from fournines.blueprint.steps import On, Step
 from fournines.cluster.config.values import section_of
 from fournines.cluster.topology import ServiceOption
 from fournines.engine.steps.desired_state import FilesAsDesired, PathState, Phase, UnitIn
-from fournines.layers import config
-from fournines.layers.shipped_library import library
-from fournines.layers.site import Site
+from fournines.layers.common import config
+from fournines.layers.common.shipped_library import library
+from fournines.layers.common.site import Site
 
 _LOADED_S = 900.0
 

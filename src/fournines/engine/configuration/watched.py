@@ -9,7 +9,7 @@ from fournines.blueprint.requests import RemoveFile, Request, WriteFile
 from fournines.blueprint.steps import Step
 from fournines.cluster.specs.compute_hardware import by_compute
 from fournines.cluster.topology import Cluster
-from fournines.layers import config
+from fournines.layers.common import config
 
 
 def watched(cluster: Cluster, steps: Sequence[Step]) -> Iterator[Step]:

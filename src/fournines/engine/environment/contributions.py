@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
-from fournines.artifacts import ini
-from fournines.artifacts.document import notice
 from fournines.blueprint.contribution import Contribution
 from fournines.blueprint.files import NodeFile
 from fournines.distros import Release
 from fournines.distros.environment import Environment, split
-from fournines.layers import config
-from fournines.layers.site import Site
+from fournines.formats import ini
+from fournines.formats.document import notice
+from fournines.layers.common import config
+from fournines.layers.common.site import Site
 
 
 def for_release(site: Site, part: Contribution) -> Contribution:

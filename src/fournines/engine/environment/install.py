@@ -13,7 +13,7 @@ from fournines.blueprint.requests import NODE_PYTHON, Run, SendWheels
 from fournines.blueprint.steps import On, Step
 from fournines.distros.environment import INSTALLER, Environment, Wheel
 from fournines.engine.steps.desired_state import FilesAsDesired, PathState
-from fournines.layers.layer import Site
+from fournines.layers.common.layer import Site
 
 STEP = "packages: install OpenStack"
 _INCOMING = "/var/cache/fournines/wheels"

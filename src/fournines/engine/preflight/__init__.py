@@ -16,7 +16,7 @@ from fournines.cluster.topology import Cluster
 from fournines.engine.compile import Blueprint
 from fournines.engine.preflight import checks, facts
 from fournines.findings import Finding, worst_first
-from fournines.nodes.node import Node
+from fournines.transport.node import Node
 
 
 async def preflight(cluster: Cluster, blueprint: Blueprint, ports: Sequence[Port],

@@ -15,7 +15,7 @@ from fournines.blueprint.snapshot import Absent, Probe, Unreadable
 from fournines.cluster.notation import one_line
 from fournines.engine.observe import observe
 from fournines.engine.steps.service_steps import STAMPS
-from fournines.nodes.node import Node
+from fournines.transport.node import Node
 
 DATA = "/var/lib"
 _DEPLOYED = ("/etc/fournines", STAMPS)

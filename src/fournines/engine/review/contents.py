@@ -8,13 +8,13 @@ from dataclasses import dataclass
 from itertools import islice
 from typing import TypeAlias
 
-from fournines.artifacts import ini
-from fournines.artifacts.document import MANAGED
 from fournines.cluster.masking import MASK
 from fournines.engine.diff import HIDDEN, Mask, masked_diff, unified_diff
 from fournines.engine.plan import OptionChange
 from fournines.engine.review.secrecy import Known, is_flag, is_number, names_secret, without_credentials
 from fournines.errors import Unparsable
+from fournines.formats import ini
+from fournines.formats.document import MANAGED
 
 _Key: TypeAlias = tuple[str, str]
 _Options: TypeAlias = dict[_Key, tuple[str, ...]]

@@ -12,7 +12,7 @@ from fournines.blueprint.steps import On, Step, files_of
 from fournines.engine import graph
 from fournines.engine.steps.desired_state import FilesAsDesired, PackagesInstalled, PathState
 from fournines.engine.steps.service_steps import ServiceSteps, writes
-from fournines.layers.layer import Layer
+from fournines.layers.common.layer import Layer
 
 INSTALL = "packages: install"
 _INSTALL_S = 3600.0   # a cloud's controller has over 700 packages

@@ -14,10 +14,10 @@ from fournines.distros import Distro, ceph, platform_of
 from fournines.distros.environment import split
 from fournines.lab.image.apt_sources import Archive
 from fournines.layers import swift
-from fournines.layers.api.services import chosen, packages_of
-from fournines.layers.compute import telemetry
-from fournines.layers.compute.spec import ComputeSpec
 from fournines.layers.host import logs
+from fournines.layers.nova_compute import telemetry
+from fournines.layers.nova_compute.spec import ComputeSpec
+from fournines.layers.openstack.services import chosen, packages_of
 
 FORMAT = 1   # increase when ``builder.py`` builds a different image from the same recipe
 

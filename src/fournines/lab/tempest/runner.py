@@ -23,7 +23,7 @@ from fournines.lab.process import run
 from fournines.lab.tempest.config import PASSWORD_VARIABLES, Cloud, include_list, selection, tempest_conf
 from fournines.lab.tempest.image import ensure_tempest_image
 from fournines.lab.tempest.results import Results, parse_results, with_missing
-from fournines.layers.backends import has_local_disks
+from fournines.layers.common.backends import has_local_disks
 
 HERE = Path(__file__).parent
 WORK = "/mnt"

@@ -11,8 +11,8 @@ from fournines.blueprint.steps import start_of
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
 from fournines.layers.backup.spec import BackupSpec
-from fournines.layers.layer import Layer, Site
-from fournines.layers.lifecycle import Lifecycle, Restore, Skip, Stop, Upgrade
+from fournines.layers.common.layer import Layer, Site
+from fournines.layers.common.lifecycle import Lifecycle, Restore, Skip, Stop, Upgrade
 
 
 def _exchange(cluster: Cluster, timers: Timers) -> Exchange:

@@ -7,8 +7,8 @@ from collections.abc import Iterator
 from fournines import __version__
 from fournines.blueprint.datasets import Dataset
 from fournines.cluster.topology import Cluster
-from fournines.layers import backends
-from fournines.layers.layer import Site
+from fournines.layers.common import backends
+from fournines.layers.common.layer import Site
 
 OPERATOR_FILES = "backup.operator-files"
 """An entry of ``Site.secrets`` that is not in the secret store, because it holds that store: the operator's

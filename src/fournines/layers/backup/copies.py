@@ -20,11 +20,11 @@ from fournines.blueprint.steps import Gate, On, Service, Step
 from fournines.blueprint.unit_active import active
 from fournines.cluster.topology import CONTROLLER, Cluster, Node
 from fournines.findings import Severity
-from fournines.layers import second_sshd
 from fournines.layers.backup.spec import BackupSpec
-from fournines.layers.layer import Site
-from fournines.layers.second_sshd import text
-from fournines.layers.shipped_library import library, script
+from fournines.layers.common import second_sshd
+from fournines.layers.common.layer import Site
+from fournines.layers.common.second_sshd import text
+from fournines.layers.common.shipped_library import library, script
 
 UNIT, PORT, USER = "fournines-backup-ssh.service", 8023, "fournines-backup"
 DIRECTORY, SCRIPT = "/var/backups/fournines-copies", "/usr/lib/fournines/receive_backup.py"

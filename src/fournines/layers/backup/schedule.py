@@ -6,7 +6,6 @@ import json
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 
-from fournines.artifacts import systemd
 from fournines.blueprint.contribution import Contribution, Invariant, SelfTest
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.operation import Work
@@ -19,12 +18,13 @@ from fournines.cluster.topology import Cluster
 from fournines.cluster.wording import proposal
 from fournines.errors import ClusterFileError
 from fournines.findings import Finding, Severity
+from fournines.formats import systemd
 from fournines.layers.backup import contents, copies
 from fournines.layers.backup.spec import BackupSpec
-from fournines.layers.layer import Site
-from fournines.layers.leftovers import withdraw
-from fournines.layers.retired_units import retire
-from fournines.layers.shipped_library import library, script
+from fournines.layers.common.layer import Site
+from fournines.layers.common.leftovers import withdraw
+from fournines.layers.common.retired_units import retire
+from fournines.layers.common.shipped_library import library, script
 
 UNIT, TIMER = "fournines-backup.service", "fournines-backup.timer"
 SCRIPT, SETTINGS = "/usr/lib/fournines/scheduled_backup.py", "/etc/fournines/backup.json"

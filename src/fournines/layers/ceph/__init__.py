@@ -15,7 +15,6 @@ from fournines.cluster.changes.keys import racks_of
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import STORAGE, Cluster
 from fournines.errors import ClusterFileError
-from fournines.layers.availability import ModelService, Way, replication
 from fournines.layers.ceph import (
     artifacts,
     backup,
@@ -32,8 +31,9 @@ from fournines.layers.ceph import (
     users,
 )
 from fournines.layers.ceph.spec import CephSpec
-from fournines.layers.layer import Layer, Site
-from fournines.layers.lifecycle import (
+from fournines.layers.common.availability import ModelService, Way, replication
+from fournines.layers.common.layer import Layer, Site
+from fournines.layers.common.lifecycle import (
     Below,
     Drain,
     Forget,

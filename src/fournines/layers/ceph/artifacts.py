@@ -6,15 +6,15 @@ import hashlib
 from collections.abc import Mapping
 from dataclasses import asdict
 
-from fournines.artifacts import systemd
-from fournines.artifacts.document import Scalar, notice, text_of, writable
 from fournines.blueprint.files import NodeDirectory, NodeFile
 from fournines.cluster.timers.ceph import detection
 from fournines.cluster.topology import Cluster, Node
+from fournines.formats import systemd
+from fournines.formats.document import Scalar, notice, text_of, writable
 from fournines.layers.ceph import trees, users
 from fournines.layers.ceph.topology import MIN_SIZE, REPLICAS, Topology
-from fournines.layers.layer import Site
-from fournines.layers.shipped_library import library, script
+from fournines.layers.common.layer import Site
+from fournines.layers.common.shipped_library import library, script
 
 CONFIG = "/etc/ceph/ceph.conf"
 SETUP, QUERY = "/usr/lib/fournines/ceph_setup.py", "/usr/lib/fournines/ceph_query.py"

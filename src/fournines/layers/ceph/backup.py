@@ -16,8 +16,8 @@ from fournines.cluster.topology import Cluster
 from fournines.layers.ceph import artifacts, procedures, topology, users
 from fournines.layers.ceph.spec import CephSpec
 from fournines.layers.ceph.topology import Topology
-from fournines.layers.layer import Site
-from fournines.layers.shipped_library import script
+from fournines.layers.common.layer import Site
+from fournines.layers.common.shipped_library import script
 
 HAS_OSDS = "ceph.has osds"
 REBUILD = "/usr/lib/fournines/ceph_rebuild.py"

@@ -11,7 +11,7 @@ from fournines.layers.ceph import artifacts, health, keys, procedures
 from fournines.layers.ceph.procedures import COMMAND_S
 from fournines.layers.ceph.topology import Topology
 from fournines.layers.ceph.users import ADMIN, User
-from fournines.layers.layer import Site
+from fournines.layers.common.layer import Site
 
 # $1 has the new key, and stdin the former one. Another node or an interrupted run may have made the change.
 _SWITCH = """

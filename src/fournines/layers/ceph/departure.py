@@ -16,9 +16,9 @@ from fournines.layers.ceph import health, lost_osds, room, topology
 from fournines.layers.ceph.existing_data import DATA
 from fournines.layers.ceph.procedures import COMMAND_S, START_S
 from fournines.layers.ceph.spec import CephSpec
-from fournines.layers.departure import Departure, Split
-from fournines.layers.layer import Site
-from fournines.layers.shipped_library import run_once
+from fournines.layers.common.departure import Departure, Split
+from fournines.layers.common.layer import Site
+from fournines.layers.common.shipped_library import run_once
 
 MONITOR_NAMES = "ceph.monitor names"
 _SAFE = 'osds=$(ceph osd ls-tree "$1") && exec ceph osd safe-to-destroy $osds'

@@ -15,7 +15,7 @@ from fournines.layers.ceph import departure, health, lost_osds, procedures
 from fournines.layers.ceph.artifacts import SETUP
 from fournines.layers.ceph.existing_data import HAS_STORE
 from fournines.layers.ceph.topology import Topology
-from fournines.layers.shipped_library import library, run_once, script
+from fournines.layers.common.shipped_library import library, run_once, script
 
 USED_DISK, _UUID, _MAY_STOP = "ceph.used disk", "ceph.osd uuid", "ceph.osd may stop"
 _DB_FITS = "ceph.db fits"

@@ -15,12 +15,12 @@ from fournines.blueprint.predicate import Fact, OnEvery
 from fournines.blueprint.snapshot import Probe
 from fournines.errors import ClusterFileError
 from fournines.findings import Finding, Severity
-from fournines.layers.backends import IMAGES_POOL
 from fournines.layers.ceph import existing_data, health, users
 from fournines.layers.ceph.artifacts import CONFIG, QUERY
 from fournines.layers.ceph.spec import CephSpec, ExternalCeph
-from fournines.layers.layer import Site
-from fournines.layers.shipped_library import script
+from fournines.layers.common.backends import IMAGES_POOL
+from fournines.layers.common.layer import Site
+from fournines.layers.common.shipped_library import script
 
 ACCESS, FULL_ACCESS = "ceph.access", "ceph.full access"
 # Since 19.2.6 and 20.2.4 Ceph has two types of keys, and a new cluster allows only aes256k.

@@ -11,7 +11,7 @@ from fournines.blueprint.steps import On, Step
 from fournines.cluster.topology import STORAGE
 from fournines.layers.ceph import health, topology
 from fournines.layers.ceph.spec import CephSpec
-from fournines.layers.layer import Site
+from fournines.layers.common.layer import Site
 
 NOOUT = "ceph.noout"
 _CEPH = ("ceph", "--connect-timeout", "10")

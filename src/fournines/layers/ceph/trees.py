@@ -10,8 +10,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 
-from fournines.artifacts import systemd
-from fournines.artifacts.document import notice
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.predicate import (
@@ -30,9 +28,11 @@ from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
 from fournines.blueprint.steps import On, Step
 from fournines.distros import ceph as release
 from fournines.findings import Severity
+from fournines.formats import systemd
+from fournines.formats.document import notice
 from fournines.layers.ceph.existing_data import DATA, HAS_STORE
 from fournines.layers.ceph.topology import Topology
-from fournines.layers.shipped_library import script
+from fournines.layers.common.shipped_library import script
 
 TREES, PLACE = "ceph.trees", "/opt/fournines/ceph"
 KINDS = ("mon", "mgr", "osd")   # in the order of an upgrade

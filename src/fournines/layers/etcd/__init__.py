@@ -7,12 +7,12 @@ from fournines.blueprint.predicate import OnOthers
 from fournines.blueprint.steps import Gate, Service
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import CONTROLLER, Cluster
-from fournines.layers import backends
-from fournines.layers.availability import VIP, ModelService, Way, replication
+from fournines.layers.common import backends
+from fournines.layers.common.availability import VIP, ModelService, Way, replication
+from fournines.layers.common.layer import Layer, Site
+from fournines.layers.common.lifecycle import Below, Forget, Lifecycle, Skip, Stop, Upgrade
 from fournines.layers.etcd import artifacts, encryption, health, joining, ports
 from fournines.layers.etcd.spec import EtcdSpec
-from fournines.layers.layer import Layer, Site
-from fournines.layers.lifecycle import Below, Forget, Lifecycle, Skip, Stop, Upgrade
 
 _READY_S = 120.0
 

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from fournines.artifacts import environment, systemd
 from fournines.blueprint.files import NodeFile
 from fournines.cluster.topology import Cluster, Node
-from fournines.layers import backends, tls
-from fournines.layers.layer import Site
+from fournines.formats import environment, systemd
+from fournines.layers.common import backends, tls
+from fournines.layers.common.layer import Site
 
 UNIT = "etcd.service"
 PEER_PORT, PEER_TLS_PORT = 2380, 2382

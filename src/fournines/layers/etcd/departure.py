@@ -10,11 +10,11 @@ from fournines.blueprint.requests import JsonValue, Request, Run
 from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Step
 from fournines.cluster.topology import Node
-from fournines.layers import backends
-from fournines.layers.departure import Departure, Split
+from fournines.layers.common import backends
+from fournines.layers.common.departure import Departure, Split
+from fournines.layers.common.layer import Site
 from fournines.layers.etcd import artifacts, health
 from fournines.layers.etcd.encryption import parse_members
-from fournines.layers.layer import Site
 
 ADDRESSES = "etcd.addresses"
 # $1: the member's address, the rest: etcdctl. etcd refuses a change until its members have been connected

@@ -7,9 +7,9 @@ from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.steps import Gate, On, Step, restart_of
 from fournines.cluster.topology import Stage
-from fournines.layers import backends
+from fournines.layers.common import backends
+from fournines.layers.common.layer import Site
 from fournines.layers.etcd import artifacts, health
-from fournines.layers.layer import Site
 
 _PEER_URLS = "etcd.peer_urls"
 # $1: the new URL, the rest: etcdctl. The second field of the status is the member's ID.

@@ -9,9 +9,9 @@ from fournines.blueprint.contribution import Invariant, Members, Singleton
 from fournines.blueprint.predicate import Agree, All, Answers, Fact, OnEvery, OnExactly
 from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Unreadable
-from fournines.layers import backends
+from fournines.layers.common import backends
+from fournines.layers.common.layer import Site
 from fournines.layers.etcd.artifacts import UNIT, etcdctl
-from fournines.layers.layer import Site
 
 STATUS, READ = "etcd.status", "etcd.read"
 HEALTHY = All((Fact(STATUS, "has_leader"), Fact(STATUS, "errors", desired=())))

@@ -7,10 +7,10 @@ from fournines.blueprint.requests import FileFacts, Request
 from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Gate, On, Step
 from fournines.cluster.topology import Node
-from fournines.layers import backends
+from fournines.layers.common import backends
+from fournines.layers.common.layer import Site
+from fournines.layers.common.shipped_library import run_once
 from fournines.layers.etcd import artifacts, health
-from fournines.layers.layer import Site
-from fournines.layers.shipped_library import run_once
 
 JOIN, HAS_DATA = "etcd: add members to the running cluster", "etcd.has_data"
 _LOG = f"{artifacts.DATA}/member/wal"

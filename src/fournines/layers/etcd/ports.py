@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from fournines.blueprint.contribution import Exchange
 from fournines.blueprint.ports import CERTIFICATE, Port, Source, replication, with_tls, with_vip
 from fournines.cluster.topology import Cluster
-from fournines.layers import backends
+from fournines.layers.common import backends
 from fournines.layers.etcd import artifacts
 
 

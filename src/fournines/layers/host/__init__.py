@@ -9,7 +9,9 @@ from fournines.blueprint.requests import Run
 from fournines.blueprint.steps import Gate, On, Service, Step
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
-from fournines.layers import tls
+from fournines.layers.common import tls
+from fournines.layers.common.layer import Layer, Site
+from fournines.layers.common.lifecycle import Lifecycle, Skip, Upgrade
 from fournines.layers.host import (
     apt,
     artifacts,
@@ -26,8 +28,6 @@ from fournines.layers.host import (
     unfinished_rotation,
 )
 from fournines.layers.host.spec import HostSpec
-from fournines.layers.layer import Layer, Site
-from fournines.layers.lifecycle import Lifecycle, Skip, Upgrade
 
 
 def exchange(cluster: Cluster, timers: Timers) -> Exchange:

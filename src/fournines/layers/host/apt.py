@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from fournines.artifacts.document import notice
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.operation import Work
 from fournines.cluster.topology import Cluster
 from fournines.distros import Distribution
+from fournines.formats.document import notice
+from fournines.layers.common.leftovers import withdraw
 from fournines.layers.host.spec import HostSpec
-from fournines.layers.leftovers import withdraw
 
 # Debian's installer writes the first, and its cloud images have the second.
 SOURCES_LIST, SOURCES = "/etc/apt/sources.list", "/etc/apt/sources.list.d/debian.sources"

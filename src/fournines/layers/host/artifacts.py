@@ -5,12 +5,12 @@ from __future__ import annotations
 import hashlib
 from collections.abc import Iterable, Iterator, Mapping
 
-from fournines.artifacts import hosts, sysctl, systemd
-from fournines.artifacts.document import notice, writable
 from fournines.blueprint.files import NodeDirectory, NodeFile
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster, Node
 from fournines.distros import Layout
+from fournines.formats import hosts, sysctl, systemd
+from fournines.formats.document import notice, writable
 from fournines.layers.host.health import OWN_STRATUM
 from fournines.layers.host.spec import HostSpec
 

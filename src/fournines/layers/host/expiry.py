@@ -17,7 +17,7 @@ from fournines.blueprint.steps import Step
 from fournines.cluster.tls.settings import WARNING_DAYS
 from fournines.cluster.topology import Cluster
 from fournines.findings import Severity
-from fournines.layers import tls
+from fournines.layers.common import tls
 
 CA = "CA"
 RENEW, REPLACE = "fournines rotate certificates --apply", "fournines rotate ca"

@@ -8,8 +8,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 from urllib.parse import urlsplit
 
-from fournines.artifacts import systemd
-from fournines.artifacts.document import notice
 from fournines.blueprint.contribution import Contribution, Invariant
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.operation import Work
@@ -21,9 +19,11 @@ from fournines.blueprint.unit_active import active
 from fournines.cluster.topology import Cluster
 from fournines.distros import Layout
 from fournines.findings import Severity
+from fournines.formats import systemd
+from fournines.formats.document import notice
+from fournines.layers.common.layer import Site
+from fournines.layers.common.retired_units import retire
 from fournines.layers.host.spec import HostSpec
-from fournines.layers.layer import Site
-from fournines.layers.retired_units import retire
 
 SYSLOG_UNIT, JOURNAL_UNIT = "rsyslog.service", "systemd-journal-upload.service"
 RUNS, REACHES = "host.log_forwarder", "host.log_server"

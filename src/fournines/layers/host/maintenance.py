@@ -12,7 +12,7 @@ from fournines.blueprint.requests import JsonValue, RemoveFile, Run, WriteFile
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.steps import On, Step
 from fournines.findings import Severity
-from fournines.layers.layer import Site
+from fournines.layers.common.layer import Site
 
 BOOT_ID = "host.boot_id"
 # Through a timer, so that the reply gets out before the connection is closed. systemd refuses the timer if an

@@ -10,7 +10,7 @@ from fournines.blueprint.predicate import Evaluation, OnEvery
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
 from fournines.findings import Severity
-from fournines.layers.shipped_library import script
+from fournines.layers.common.shipped_library import script
 
 PROBE, INVARIANT = "host.security_updates", "no security update from Debian is pending"
 _VALID_DAYS = 7   # as the archive's own Valid-Until

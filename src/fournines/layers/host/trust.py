@@ -10,9 +10,9 @@ from fournines.blueprint.requests import FileFacts, RemoveFile, Run
 from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import On, Step
 from fournines.cluster.topology import CONTROLLER, Cluster
-from fournines.layers import tls
+from fournines.layers.common import tls
+from fournines.layers.common.layer import Site
 from fournines.layers.host import expiry
-from fournines.layers.layer import Site
 
 
 def contribution(site: Site) -> Contribution:

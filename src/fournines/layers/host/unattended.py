@@ -5,13 +5,13 @@ Their settings are written only on nodes that have one of them.
 
 from __future__ import annotations
 
-from fournines.artifacts.document import notice
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.predicate import Fact, OnEvery
 from fournines.blueprint.requests import JsonValue, Run, WriteFile
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.steps import Gate, On, Step
 from fournines.findings import Severity
+from fournines.formats.document import notice
 
 PROBE = "host.automatic_restarts"
 # Both programs read their directory in alphabetical order, and the last setting wins.

@@ -10,7 +10,7 @@ from fournines.blueprint.snapshot import Snapshot
 from fournines.cluster.needs import TLS_AUTHORITY
 from fournines.cluster.tls import replacement
 from fournines.findings import Severity
-from fournines.layers.layer import Site
+from fournines.layers.common.layer import Site
 
 
 @dataclass(frozen=True, slots=True)

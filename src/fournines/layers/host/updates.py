@@ -11,7 +11,7 @@ from fournines.blueprint.predicate import Evaluation
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Request, Run, RunInUnit, WriteFile
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
 from fournines.distros import debian
-from fournines.layers.shipped_library import script
+from fournines.layers.common.shipped_library import script
 
 PROBE, SCRIPT = "host.updates", "/usr/lib/fournines/package_updates.py"
 LIST_S, INSTALL_S = 600.0, 3600.0

@@ -11,10 +11,20 @@ from fournines.blueprint.hardware import Hardware
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import GATEWAY, Cluster
 from fournines.distros import PLATFORMS
-from fournines.layers import backends
-from fournines.layers.availability import ModelService, Tier, Way, replication
-from fournines.layers.layer import Layer, Site
-from fournines.layers.lifecycle import Below, Drain, Forget, Lifecycle, Reset, Restore, Resume, Stop, Upgrade
+from fournines.layers.common import backends
+from fournines.layers.common.availability import ModelService, Tier, Way, replication
+from fournines.layers.common.layer import Layer, Site
+from fournines.layers.common.lifecycle import (
+    Below,
+    Drain,
+    Forget,
+    Lifecycle,
+    Reset,
+    Restore,
+    Resume,
+    Stop,
+    Upgrade,
+)
 from fournines.layers.ovn import (
     backup,
     central,

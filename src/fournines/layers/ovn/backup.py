@@ -10,8 +10,8 @@ from fournines.blueprint.operation import Work
 from fournines.blueprint.requests import Run
 from fournines.blueprint.steps import On, Step
 from fournines.cluster.topology import Cluster
-from fournines.layers import backends
-from fournines.layers.layer import Site
+from fournines.layers.common import backends
+from fournines.layers.common.layer import Site
 from fournines.layers.ovn import chassis, health, procedures
 from fournines.layers.ovn.central import DATABASES, ELECTION_MS, OvnDatabase
 

@@ -5,12 +5,12 @@ from __future__ import annotations
 import json
 from dataclasses import dataclass
 
-from fournines.artifacts import systemd
 from fournines.blueprint.files import NodeFile
 from fournines.cluster.topology import Cluster, Node
-from fournines.layers import backends, tls
-from fournines.layers.layer import Site
-from fournines.layers.shipped_library import script
+from fournines.formats import systemd
+from fournines.layers.common import backends, tls
+from fournines.layers.common.layer import Site
+from fournines.layers.common.shipped_library import script
 
 OVN_CTL = "/usr/share/ovn/scripts/ovn-ctl"
 NORTHD_UNIT = "ovn-northd.service"

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import json
 
-from fournines.artifacts import systemd
 from fournines.blueprint.files import NodeFile
 from fournines.cluster.topology import COMPUTE, GATEWAY, Cluster, Node
-from fournines.layers import backends, tls
-from fournines.layers.layer import Site
+from fournines.formats import systemd
+from fournines.layers.common import backends, tls
+from fournines.layers.common.layer import Site
+from fournines.layers.common.shipped_library import script
 from fournines.layers.ovn.central import drop_in, drop_in_path
 from fournines.layers.ovn.spec import OvnSpec
-from fournines.layers.shipped_library import script
 
 CONTROLLER_UNIT = "ovn-controller.service"
 SETUP_UNIT = "fournines-ovn-chassis.service"

@@ -10,9 +10,9 @@ from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.steps import Step
 from fournines.cluster.topology import GATEWAY, Node
-from fournines.layers import backends
-from fournines.layers.departure import Departure, Split
-from fournines.layers.layer import Site
+from fournines.layers.common import backends
+from fournines.layers.common.departure import Departure, Split
+from fournines.layers.common.layer import Site
 from fournines.layers.ovn import chassis, health
 from fournines.layers.ovn.central import DATABASES, SOUTHBOUND, OvnDatabase
 

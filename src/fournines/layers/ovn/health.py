@@ -24,8 +24,8 @@ from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.unit_active import active
 from fournines.cluster.topology import COMPUTE, GATEWAY, Cluster
-from fournines.layers import backends, tls
-from fournines.layers.layer import Site
+from fournines.layers.common import backends, tls
+from fournines.layers.common.layer import Site
 from fournines.layers.ovn import chassis
 from fournines.layers.ovn.central import DATABASES, NORTHD_UNIT, OvnDatabase
 

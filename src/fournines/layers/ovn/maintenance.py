@@ -7,7 +7,7 @@ from fournines.blueprint.predicate import All, Fact, Not
 from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.steps import Gate, On, Step
-from fournines.layers.layer import Site
+from fournines.layers.common.layer import Site
 from fournines.layers.ovn import chassis, health
 
 IS_GATEWAY, ROUTERS = "ovn.is_gateway", "ovn.routers"

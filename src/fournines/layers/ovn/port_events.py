@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from fournines.artifacts import systemd
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.predicate import Fact, OnEvery
@@ -10,10 +9,11 @@ from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Gate, Service, start_of
 from fournines.blueprint.unit_active import active
 from fournines.findings import Severity
-from fournines.layers.layer import Site
+from fournines.formats import systemd
+from fournines.layers.common.layer import Site
+from fournines.layers.common.shipped_library import UNIT_STATUS, library, script
 from fournines.layers.ovn.central import DATABASES
 from fournines.layers.ovn.health import raft_nodes
-from fournines.layers.shipped_library import UNIT_STATUS, library, script
 
 UNIT, SCRIPT = "fournines-port-events.service", "/usr/lib/fournines/repeat_port_events.py"
 RUNS = "ovn.port events"

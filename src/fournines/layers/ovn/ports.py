@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from fournines.blueprint.contribution import Exchange
 from fournines.blueprint.ports import CERTIFICATE, LOOPBACK, Port, Source, replication, with_tls
 from fournines.cluster.topology import COMPUTE, Cluster
-from fournines.layers import backends
+from fournines.layers.common import backends
 from fournines.layers.ovn import central, chassis
 from fournines.layers.ovn.spec import OvnSpec
 

@@ -6,8 +6,8 @@ from fournines.blueprint.predicate import All, Fact, Not, OnAny, OnEvery, OnOthe
 from fournines.blueprint.requests import MakeDirectory, Run, RunInUnit
 from fournines.blueprint.steps import Gate, On, Service, Step, restart_of, start_of
 from fournines.cluster.topology import Node, Stage
-from fournines.layers import backends
-from fournines.layers.layer import Site
+from fournines.layers.common import backends
+from fournines.layers.common.layer import Site
 from fournines.layers.ovn import central, chassis, health, relay
 from fournines.layers.ovn.central import DATABASES, OvnDatabase, drop_in_path
 

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import json
 
-from fournines.artifacts import systemd
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.files import NodeFile, digest
 from fournines.blueprint.predicate import Fact, OnEvery, OnOthers
@@ -16,8 +15,9 @@ from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.steps import Gate, Service, restart_of
 from fournines.cluster.topology import Node
-from fournines.layers import backends, tls
-from fournines.layers.layer import Site
+from fournines.formats import systemd
+from fournines.layers.common import backends, tls
+from fournines.layers.common.layer import Site
 from fournines.layers.ovn.central import CLIENT_PROBE_MS, NORTHD_UNIT, SOUTHBOUND
 from fournines.layers.ovn.health import raft_nodes
 

@@ -8,7 +8,7 @@ from fournines.cluster.topology import COMPUTE, CONTROLLER, GATEWAY, Cluster
 from fournines.cluster.wording import proposal
 from fournines.errors import ClusterFileError
 from fournines.findings import Finding, Severity
-from fournines.layers import backends
+from fournines.layers.common import backends
 from fournines.layers.ovn.spec import OvnSpec
 
 

@@ -11,7 +11,7 @@ from typing import Annotated, Literal
 from fournines.cluster.changes.impact import NEEDED, REMOVED, SHRINKS, Case, disruptive, impossible
 from fournines.cluster.notation import FQDN_PATTERN, INTERFACE_PATTERN, LABEL_PATTERN, Wrong, shown
 from fournines.cluster.topology import COMPUTE, GATEWAY
-from fournines.layers.backends import PHYSICAL_NETWORK
+from fournines.layers.common.backends import PHYSICAL_NETWORK
 
 Datapath = Literal["kernel", "userspace"]
 _PROVIDER_NAME = r"[a-z][a-z0-9-]{0,11}"   # its bridge, br-NAME, is an interface

@@ -8,8 +8,8 @@ from fournines.blueprint.resources import Resources
 from fournines.blueprint.volumes import file_system
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
-from fournines.layers.layer import Layer, Site
-from fournines.layers.lifecycle import Lifecycle, Skip, Stop, Upgrade
+from fournines.layers.common.layer import Layer, Site
+from fournines.layers.common.lifecycle import Lifecycle, Skip, Stop, Upgrade
 from fournines.layers.san.spec import SanSpec
 
 LAB_DISK_MIB = 640

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import json
 
-from fournines.artifacts import systemd
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.volumes import SharedVolume
-from fournines.layers.shipped_library import library, script
+from fournines.formats import systemd
+from fournines.layers.common.shipped_library import library, script
 
 SCRIPT, SETTINGS = "/usr/lib/fournines/shared_disk.py", "/etc/fournines/san.json"
 # Pacemaker starts after this target and stops before it. Units that a node lacks or has disabled are ignored.

@@ -8,9 +8,9 @@ from fournines.blueprint.preconditions import precondition
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
 from fournines.errors import ClusterFileError
-from fournines.layers.availability import ModelService, Way
-from fournines.layers.layer import Layer, Site
-from fournines.layers.lifecycle import Below, Daemon, Lifecycle, Prepare, Skip, Stop, Upgrade
+from fournines.layers.common.availability import ModelService, Way
+from fournines.layers.common.layer import Layer, Site
+from fournines.layers.common.lifecycle import Below, Daemon, Lifecycle, Prepare, Skip, Stop, Upgrade
 from fournines.layers.swift import artifacts, health, ports, procedures, topology
 from fournines.layers.swift.spec import SwiftSpec
 from fournines.layers.swift.topology import names

@@ -5,12 +5,12 @@ from __future__ import annotations
 import hashlib
 import uuid
 
-from fournines.artifacts import ini, systemd
-from fournines.artifacts.document import Scalar, notice
 from fournines.blueprint.files import NodeDirectory, NodeFile
 from fournines.cluster.topology import Node
-from fournines.layers.layer import Site
-from fournines.layers.shipped_library import library, script
+from fournines.formats import ini, systemd
+from fournines.formats.document import Scalar, notice
+from fournines.layers.common.layer import Site
+from fournines.layers.common.shipped_library import library, script
 from fournines.layers.swift.topology import ROOT, RSYNC_PORT, SERVER_PORTS, Device, Topology
 
 RINGS_SCRIPT, DEVICES_SCRIPT = "/usr/lib/fournines/swift_rings.py", "/usr/lib/fournines/swift_devices.py"

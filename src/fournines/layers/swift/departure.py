@@ -12,8 +12,8 @@ from fournines.blueprint.predicate import Either, Fact, Not, OnAny, OnEvery, Tes
 from fournines.blueprint.requests import Run
 from fournines.blueprint.snapshot import Probe
 from fournines.cluster.topology import STORAGE
-from fournines.layers.departure import Departure
-from fournines.layers.layer import Site
+from fournines.layers.common.departure import Departure
+from fournines.layers.common.layer import Site
 from fournines.layers.swift import artifacts, health
 
 SHARE, LEFT = "swift.share", "swift.handoffs of removed nodes"

@@ -15,7 +15,7 @@ from fournines.blueprint.requests import NODE_PYTHON, HttpGet, JsonValue, Run, T
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
 from fournines.cluster.topology import Node
 from fournines.findings import Severity
-from fournines.layers.layer import Site
+from fournines.layers.common.layer import Site
 from fournines.layers.swift import artifacts
 from fournines.layers.swift.topology import RSYNC_PORT, SERVER_PORTS, Topology, names
 

@@ -8,7 +8,7 @@ from fournines.blueprint.predicate import Agree, All, Either, Fact, Not, OnAny, 
 from fournines.blueprint.requests import NODE_PYTHON, Request, Run, RunInUnit, Unit
 from fournines.blueprint.steps import Gate, On, Service, Step, restart_of, start_of
 from fournines.cluster.topology import Node
-from fournines.layers.layer import Site
+from fournines.layers.common.layer import Site
 from fournines.layers.swift import artifacts, health
 from fournines.layers.swift.health import DEVICES, RINGS
 from fournines.layers.swift.topology import RSYNC_PORT, SERVER_PORTS, Topology, names

@@ -8,8 +8,8 @@ from collections.abc import Hashable, Iterable, Mapping, Sequence
 from functools import cache
 from typing import TypeVar
 
+from fournines.drills.views.budget import YEAR_S
 from fournines.report.availability.rates import Rate
-from fournines.report.drill.budget import YEAR_S
 
 Part = TypeVar("Part", bound=Hashable)
 

@@ -13,11 +13,11 @@ from fournines.audit.spof.state import Impact
 from fournines.cluster.topology import Cluster
 from fournines.drills.analysis.confidence import at_least
 from fournines.drills.model.verdict import word
+from fournines.drills.views.budget import ALLOWED_S, AVAILABILITY, YEAR_S
 from fournines.report.availability.arithmetic import failover_cost_s, probability_of_any, times_a_year
 from fournines.report.availability.failovers import Failover, failovers_a_year, label
 from fournines.report.availability.measurements import PATHS, LeftOut, Measurement
 from fournines.report.availability.rates import DEFAULT_HOURS, PROCESS, Rates, setting_of
-from fournines.report.drill.budget import ALLOWED_S, AVAILABILITY, YEAR_S
 
 SINGLE, DOUBLE, FAILOVER = "single point of failure", "double failure", "failover"
 ASSUMPTIONS = (

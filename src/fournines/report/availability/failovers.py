@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 
 from fournines.audit.spof.model import VIP, Component, DependencyModel, ModelService, Way
 from fournines.cluster.topology import Cluster
-from fournines.layers.api.services import SERVICES
+from fournines.layers.openstack.services import SERVICES
 from fournines.report.availability.measurements import (
     DATABASE,
     FLOATING_IPS,

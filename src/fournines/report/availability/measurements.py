@@ -13,8 +13,8 @@ from fournines.drills.catalog import auxiliary
 from fournines.drills.model import settings as paths
 from fournines.drills.model.drill import Act, Direction, Drill
 from fournines.drills.store.reader import Recorded
-from fournines.layers.api.services import SERVICES
-from fournines.report.drill.run_view import PathView, RunView, run_view
+from fournines.drills.views.run_view import PathView, RunView, run_view
+from fournines.layers.openstack.services import SERVICES
 
 DATABASE, MESSAGING, KEYSTONE, FLOATING_IPS = "the database", "messaging", "keystone", "floating IPs"
 PATHS: Mapping[str, tuple[str, ...]] = {

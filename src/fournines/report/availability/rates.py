@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from fournines.report.drill.budget import YEAR_S
+from fournines.drills.views.budget import YEAR_S
 
 HOUR_S = 3600.0
 PROCESS, OTHER_DOMAIN, MANUAL_RECOVERY = "process", "domain", "manual_recovery"

@@ -8,9 +8,9 @@ from rich.console import Console
 from rich.table import Table
 from rich.text import Text
 
+from fournines.console import BAD, DOUBTFUL, GOOD, QUIET, STRONG, line
 from fournines.lab.bmc.control import BmcStatus, PowerAction
 from fournines.lab.lab import LabStatus
-from fournines.report.console import BAD, DOUBTFUL, GOOD, QUIET, STRONG, line
 
 _POWER = {"on": GOOD, "off": BAD, "frozen": DOUBTFUL, "starting": DOUBTFUL}
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from rich.console import Console
 
 from fournines.blueprint.node_names import name_list
+from fournines.console import BAD, DOUBTFUL, GOOD, QUIET, STRONG, count, line, seconds
 from fournines.engine.events import (
     ApplyBegan,
     ApplyEnded,
@@ -17,7 +18,6 @@ from fournines.engine.plan import Plan, Preview
 from fournines.report.cluster.plan_view import show_step
 from fournines.report.cluster.progress import OUTCOMES, ApplyView
 from fournines.report.cluster.tables import show_findings
-from fournines.report.console import BAD, DOUBTFUL, GOOD, QUIET, STRONG, count, line, seconds
 
 
 def show_preview(console: Console, preview: Preview, *, in_full: bool) -> None:

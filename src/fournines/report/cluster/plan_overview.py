@@ -11,8 +11,8 @@ from rich.text import Text
 
 from fournines.blueprint.node_names import name_list
 from fournines.blueprint.steps import On
+from fournines.console import BAD, DOUBTFUL, GOOD, QUIET, STRONG, count, indented, line
 from fournines.engine.plan import FileChange, OptionChange, Plan, PlannedStep
-from fournines.report.console import BAD, DOUBTFUL, GOOD, QUIET, STRONG, count, indented, line
 
 _DIFF_STYLES = {"+": GOOD, "-": BAD, "@": "cyan"}
 _NAMED_FILES = 5

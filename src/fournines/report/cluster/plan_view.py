@@ -8,10 +8,10 @@ from dataclasses import replace
 from rich.console import Console
 
 from fournines.blueprint.node_names import IN_FULL, grouped, name_list
+from fournines.console import BAD, DOUBTFUL, QUIET, STRONG, count, indented, line
 from fournines.engine.plan import Action, FileChange, Plan, PlannedStep
 from fournines.report.cluster.plan_overview import diff_line, how, option_line, show_overview
 from fournines.report.cluster.tables import show_findings
-from fournines.report.console import BAD, DOUBTFUL, QUIET, STRONG, count, indented, line
 
 
 def show_plan(console: Console, plan: Plan, *, raw: bool = False, details: bool = False) -> None:

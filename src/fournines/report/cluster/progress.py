@@ -13,6 +13,7 @@ from rich.table import Table
 from rich.text import Text
 
 from fournines.blueprint.node_names import grouped, name_list
+from fournines.console import BAD, DOUBTFUL, GOOD, QUIET, STRONG, count, line, plain_screen, screen, seconds
 from fournines.engine.events import (
     ActionBegan,
     ActionDone,
@@ -30,18 +31,6 @@ from fournines.engine.events import (
     StepSkipped,
 )
 from fournines.engine.plan import Plan
-from fournines.report.console import (
-    BAD,
-    DOUBTFUL,
-    GOOD,
-    QUIET,
-    STRONG,
-    count,
-    line,
-    plain_screen,
-    screen,
-    seconds,
-)
 
 _REFRESHES_PER_S = 4
 _MAX_RUNNING_ROWS = 8

@@ -12,11 +12,11 @@ from rich.text import Text
 from fournines.blueprint.contribution import StorageReport, StuckResource
 from fournines.blueprint.node_names import IN_FULL, grouped, name_list
 from fournines.cluster.timers import ChainRow, Row
+from fournines.console import BAD, DOUBTFUL, GOOD, QUIET, STRONG, count, line
 from fournines.engine.status import Condition, Loss, MembersStatus, SingletonStatus, State, Status
 from fournines.engine.verify import UNKNOWN, Checked
 from fournines.findings import Finding, Severity, worst_first
 from fournines.report.cluster.poll import state_words
-from fournines.report.console import BAD, DOUBTFUL, GOOD, QUIET, STRONG, count, line
 
 _SEVERITY = {Severity.ERROR: BAD, Severity.WARNING: DOUBTFUL, Severity.INFO: QUIET}
 _STATE = {State.AVAILABLE: GOOD, State.DEGRADED: DOUBTFUL, State.OUTAGE: BAD, State.UNKNOWN: BAD}

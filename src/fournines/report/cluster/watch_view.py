@@ -9,9 +9,9 @@ from rich.console import Console, Group
 from rich.live import Live
 from rich.text import Text
 
+from fournines.console import BAD, QUIET, line
 from fournines.report.cluster.poll import Poll
 from fournines.report.cluster.tables import show_status
-from fournines.report.console import BAD, QUIET, line
 
 
 def show_polls(console: Console, polls: Iterable[Poll]) -> None:

@@ -20,7 +20,7 @@ from fournines.drills.clients.openstack import Session
 from fournines.drills.model.jobs import INTACT, Job, JobKind, JobOptions
 from fournines.drills.model.operation import OTHER_BYTES
 from fournines.drills.run.jobs import job_settings
-from fournines.layers.api.services import SERVICES, descriptions
+from fournines.layers.openstack.services import SERVICES, descriptions
 
 TAG = "fournines-drill-run"
 Jobs = dict[int, Job]

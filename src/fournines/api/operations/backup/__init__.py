@@ -1,1 +1,1 @@
-"""Backup and restore: the archive, the streams to and from nodes, and the two operations."""
+"""Back up and restore a cluster."""

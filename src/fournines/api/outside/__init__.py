@@ -1,1 +1,0 @@
-"""Drills on any OpenStack cloud, with only a tenant's credentials."""

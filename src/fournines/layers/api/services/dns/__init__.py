@@ -1,1 +1,0 @@
-"""Designate, and the name servers that publish its zones."""

@@ -1,1 +1,0 @@
-"""What Keystone needs for logins through a company's directory or identity provider."""

@@ -1,1 +1,0 @@
-"""Telemetry: Ceilometer measures, Gnocchi stores, and Aodh raises alarms."""

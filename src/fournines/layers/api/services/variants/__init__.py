@@ -1,1 +1,0 @@
-"""Services as they are with another back end: Ceph or OVN."""

@@ -1,0 +1,1 @@
+"""What several layers share. Layers never import each other."""

@@ -1,0 +1,92 @@
+"""Whether the other computes of a zone or an aggregate could take over the instances of any one.
+
+It compares sums of memory and CPUs, so a large instance may still fit on no single compute.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import Any
+
+from fournines.blueprint.contribution import Invariant
+from fournines.blueprint.predicate import Evaluation, FirstKnown
+from fournines.blueprint.snapshot import Snapshot
+from fournines.cluster.specs.compute_hardware import cpus_in
+from fournines.cluster.topology import COMPUTE, Cluster, Node
+from fournines.findings import Severity
+from fournines.layers.common import backends
+from fournines.layers.common.service_registry import USAGE, USAGE_FIELDS
+from fournines.layers.nova_compute import host_memory
+from fournines.layers.nova_compute.spec import ComputeSpec
+
+NAME = "the other computes of a zone or aggregate have room for the instances of any one"
+_MEMORY, _CPUS = "MiB of memory", "vCPUs"
+
+
+def _amounts(cluster: Cluster, spec: ComputeSpec, node: Node,
+             usage: Mapping[str, Any]) -> dict[str, tuple[float, float]]:
+    """What a compute's instances use and may use, by resource."""
+    options = {option.name: ",".join(option.value.items)
+               for option in (*cluster.config, *node.config) if option.service == "nova"}
+
+    def number(name: str, default: float) -> float:
+        with suppress(KeyError, ValueError):
+            return float(options[name])
+        return default
+
+    reserved_mb = number("reserved_host_memory_mb", host_memory.reserved_mb(cluster, spec, node))
+    reserved_cpus = number("reserved_host_cpus", 0)
+    ram_ratio = number("ram_allocation_ratio", 0) or number("initial_ram_allocation_ratio", 1)
+    cpu_ratio = number("cpu_allocation_ratio", 0) or number("initial_cpu_allocation_ratio", 4)
+    dedicated = cpus_in(options.get("cpu_dedicated_set", spec.hardware_of(node.name).dedicated_cpus))
+    return {_MEMORY: (usage["memory_mb_used"] - reserved_mb, (usage["memory_mb"] - reserved_mb) * ram_ratio),
+            _CPUS: (usage["vcpus_used"] - reserved_cpus,
+                    (usage["vcpus"] - reserved_cpus) * cpu_ratio + len(dedicated))}
+
+
+def _sets(cluster: Cluster) -> dict[str, list[str]]:
+    sets = {f"group {group}": list(cluster.computes_in(group)) for group in cluster.aggregates}
+    for node in cluster.with_role(COMPUTE):
+        sets.setdefault(f"zone {backends.availability_zone(cluster, node) or 'nova'}", []).append(node.name)
+    return sets
+
+
+@dataclass(frozen=True, slots=True, eq=False, repr=False)
+class _HasRoom:
+    cluster: Cluster
+    spec: ComputeSpec
+
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
+        rows = snapshot.value(node, USAGE)
+        if not isinstance(rows, list):
+            return Evaluation(None, f"{node}: {USAGE}: {rows}", ((node, USAGE, str(rows)),))
+        usage = {row[0].partition(".")[0]: dict(zip(USAGE_FIELDS, row, strict=True)) for row in rows}
+        shortages = "; ".join(self._shortages(usage))
+        return Evaluation(not shortages, shortages or NAME, ((node, USAGE, shortages),))
+
+    def _shortages(self, usage: Mapping[str, Mapping[str, Any]]) -> Iterator[str]:
+        amounts = {node.name: _amounts(self.cluster, self.spec, node, usage[node.name])
+                   for node in self.cluster.with_role(COMPUTE) if node.name in usage}
+        for title, members in _sets(self.cluster).items():
+            for resource in (_MEMORY, _CPUS):
+                used, free = {}, {}
+                for name in filter(amounts.__contains__, members):
+                    used[name], capacity = amounts[name][resource]
+                    takes_instances = (usage[name]["state"], usage[name]["status"]) == ("up", "enabled")
+                    free[name] = max(capacity - used[name], 0) if takes_instances else 0
+                share, largest = max(((used[name] + free[name], name) for name in used), default=(0, ""))
+                if share > (spare := sum(free.values())):
+                    yield (f"the instances of {largest} use {used[largest]:.0f} {resource}, and the rest of "
+                           f"{title} has {spare - free[largest]:.0f} free")
+
+    def __str__(self) -> str:
+        return NAME
+
+
+def invariant(cluster: Cluster, spec: ComputeSpec) -> Invariant:
+    """A warning, because nothing has failed yet."""
+    controllers = tuple(node.name for node in cluster.controllers[:2])
+    return Invariant(NAME, FirstKnown(controllers, _HasRoom(cluster, spec)),
+                     "add or resume a compute there, or shelve instances", Severity.WARNING)

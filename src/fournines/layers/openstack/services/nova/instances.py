@@ -1,0 +1,146 @@
+"""Move the instances off a compute by live migration, and let Nova use it again."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass, replace
+
+from fournines.blueprint.contribution import Invariant
+from fournines.blueprint.operation import Work, wait_for
+from fournines.blueprint.preconditions import precondition
+from fournines.blueprint.predicate import Answers, Either, Fact, FirstKnown, Predicate, Test
+from fournines.blueprint.requests import JsonValue, Run
+from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.steps import Gate, Meter, On, Step
+from fournines.cluster.topology import COMPUTE
+from fournines.layers.common.layer import Site
+from fournines.layers.openstack.services.nova import nova_host
+from fournines.layers.openstack.services.nova.unmovable import unmovable
+
+HOST, UNMOVABLE = "api.compute", "api.unmovable instances"
+_TASKS_S, _MIGRATED_S = 1800.0, 4 * 3600.0   # for each instance. Nova itself aborts a migration that hangs
+_NO_ANSWER = "Nova's API does not answer; see fournines verify"
+_WHY_WAIT = "an instance that is being built or changed cannot be migrated"
+
+
+@dataclass(frozen=True, slots=True)
+class NovaHost:
+    """A compute, as Nova sees it."""
+
+    enabled: bool
+    drained: bool
+    """Whether a drain disabled it."""
+    targets: int
+    """The other computes that are up and enabled."""
+    busy: tuple[str, ...]
+    """The IDs of its instances that have a task, such as a build or a migration."""
+    instances: tuple[str, ...]
+    """Those, and the ones that run or are paused."""
+    target_names: tuple[str, ...] = ()
+    needs: tuple[tuple[str, str], ...] = ()
+    """Pairs of an instance and something that limits where it can migrate."""
+
+
+def parse_host(reply: JsonValue) -> NovaHost:
+    """Parse the output of ``nova_host.py facts``."""
+    try:
+        said = json.loads(str(reply["stdout"]) if isinstance(reply, dict) else "")
+        return NovaHost(bool(said["enabled"]), bool(said["drained"]), int(said["targets"]),
+                        tuple(said["busy"]), tuple(said["instances"]), tuple(said.get("target_names", ())),
+                        tuple(map(tuple, said.get("needs", ()))))
+    except (ValueError, KeyError, TypeError) as problem:
+        raise Unreadable(f"not the state of a compute: {problem}") from None
+
+
+def _requests(site: Site, command: str, node: str) -> Mapping[str, Run]:
+    return {name: nova_host.sent(site, name, command, node) for name in site.controllers}
+
+
+def _step(site: Site, node: str, command: str, name: str, why: str, *, unless: Predicate,
+          until: Gate | None = None) -> Work:
+    return Work((Step(f"compute: {name}", On.FIRST,
+                      {each: (request,) for each, request in _requests(site, command, node).items()}, why,
+                      unless=unless, only_if=Answers(HOST), until=until,
+                      refusal=_NO_ANSWER),))
+
+
+def _has(site: Site, field: str, desired: object) -> Predicate:
+    return FirstKnown(site.controllers, Fact(HOST, field, desired=desired))
+
+
+def _probes(site: Site, node: str) -> tuple[Probe, ...]:
+    return (Probe(HOST, _requests(site, "facts", node), parse_host),)
+
+
+def _is_hypervisor(site: Site, node: str) -> bool:
+    return "compute" in site.cluster.layers and site.cluster.node(node).has(COMPUTE)
+
+
+def can_move(site: Site, node: str, only: Collection[str] = ()) -> Work:
+    """The requirement that the compute's instances, or those in ``only``, can migrate live."""
+    def parse(reply: JsonValue) -> str:
+        host = parse_host(reply)
+        if only and not host.targets:
+            return "no other compute is up and enabled"
+        needs = [(instance, need) for instance, need in host.needs if instance in only or not only]
+        return "; ".join(unmovable(site.cluster, node, needs, host.target_names))
+
+    probe = Probe(f"{UNMOVABLE} of {node}", _requests(site, "facts", node), parse)
+    holds = Invariant(f"every instance of {node} can migrate live",
+                      FirstKnown(site.controllers, Fact(probe.name, desired="")),
+                      "stop or shelve those instances, or move them with openstack server migrate")
+    return Work(probes=(probe,), requires=(holds,))
+
+
+def migrate(site: Site, node: str, ids: Collection[str], why: str) -> Work:
+    """Try to live-migrate these instances of a compute that stays in service. Some may not move."""
+    busy = Probe(f"api.busy instances of {node}", _requests(site, "facts", node),
+                 lambda reply: len(set(parse_host(reply).busy).intersection(ids)))
+    idle, left = FirstKnown(site.controllers, Fact(busy.name, desired=0)), Meter.counting(busy, "instances")
+    wait = wait_for(f"compute: wait for the tasks of the instances of {node}", node, idle, _TASKS_S,
+                    why=_WHY_WAIT, meter=left)
+    requests = {name: (replace(nova_host.sent(site, name, "migrate", node, *ids), check=False),)
+                for name in site.controllers}
+    move = Step(f"compute: live-migrate instances of {node}", On.FIRST, requests, why,
+                only_if=Answers(busy.name), refusal=_NO_ANSWER, until=Gate(idle, _MIGRATED_S, left))
+    return Work((wait,), (busy,)).then(Work((move,)))
+
+
+def drain(site: Site, node: str) -> Work:
+    """Stopped instances stay, and cannot be started while the node is down."""
+    if not _is_hypervisor(site, node):
+        return Work()
+    empty, idle = _has(site, "instances", ()), _has(site, "busy", ())
+    left = Meter.counting(Probe("api.busy instances", _requests(site, "facts", node),
+                                lambda reply: len(parse_host(reply).busy)), "instances")
+    room = Invariant(f"another compute can take the instances of {node}",
+                     Either((empty, FirstKnown(site.controllers, Fact(HOST, "targets", Test.GE, 1)))),
+                     "resume or enable another compute: openstack compute service list")
+    work = Work(probes=_probes(site, node), requires=(room,)) + can_move(site, node)
+    for part in (
+        _step(site, node, "disable", "disable the compute service", "Nova schedules no instance to it",
+              unless=_has(site, "enabled", False)),
+        Work((wait_for("compute: wait for the instances' tasks", node, idle, _TASKS_S,
+                       why=_WHY_WAIT, meter=left),)),
+        _step(site, node, "migrate", "live-migrate the instances", "they keep running on other computes",
+              unless=empty, until=Gate(idle, _MIGRATED_S, left)),
+        _step(site, node, "migrate", "retry the migrations that failed",
+              "an evacuation leaves a directory on the old host, which fails the first migration back to it",
+              unless=empty, until=Gate(idle, _MIGRATED_S, left)),
+        Work((precondition("compute: check that no instance is left", (node,), empty,
+                           why="Nova leaves an instance where it is if its migration fails",
+                           refusal="openstack server event list ID shows why. Move or stop it, then run the "
+                                   "same command again"),)),
+    ):
+        work = work.then(part)
+    return work
+
+
+def resume(site: Site, node: str) -> Work:
+    """No instance moves back."""
+    if not _is_hypervisor(site, node):
+        return Work()
+    return Work(probes=_probes(site, node)) + _step(
+        site, node, "enable", "enable the compute service", "Nova schedules instances to it again",
+        unless=_has(site, "drained", False))

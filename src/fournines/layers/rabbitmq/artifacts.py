@@ -1,0 +1,277 @@
+"""The broker's files on each controller.
+
+Host names resolve to the management network, but cluster traffic must use the replication network. The broker
+and its tools therefore get their own hosts table, Erlang's inetrc.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from ipaddress import IPv4Address
+
+from fournines.blueprint.files import NodeFile
+from fournines.cluster.topology import Cluster, Node
+from fournines.distros import Patch
+from fournines.formats import environment, erlang, rabbitmq, systemd
+from fournines.formats.document import Scalar
+from fournines.layers.common import backends, tls
+from fournines.layers.common.layer import Site
+from fournines.layers.common.shipped_library import UNIT_STATUS, library, script
+from fournines.layers.rabbitmq.accounts import site_definitions
+from fournines.layers.rabbitmq.spec import MessagingSpec
+
+PORT, DISTRIBUTION_PORT, EPMD_PORT = backends.BROKER_PORT, 25672, 4369
+COOKIE_SECRET = "messaging.cookie"  # noqa: S105 - its name in the secret store
+BROKER_UNIT, EPMD_UNIT = "rabbitmq-server.service", "epmd.socket"
+COOKIE = "/var/lib/rabbitmq/.erlang.cookie"
+CONFIG, ADVANCED = "/etc/rabbitmq/rabbitmq.conf", "/etc/rabbitmq/advanced.config"
+ENVIRONMENT = "/etc/rabbitmq/rabbitmq-env.conf"
+INETRC, DEFINITIONS = "/etc/rabbitmq/inetrc", "/etc/rabbitmq/definitions.json"
+BROKER_DROP_IN = f"/etc/systemd/system/{BROKER_UNIT}.d/fournines.conf"
+EPMD_DROP_IN = f"/etc/systemd/system/{EPMD_UNIT}.d/fournines.conf"
+LOAD_CODE = "/usr/lib/fournines/rabbitmq_code.erl"
+METRICS_PORT = 15692
+# Not the package's file: a plugin left enabled there after metrics are turned off would listen everywhere.
+PLUGINS = "/etc/rabbitmq/fournines_plugins"
+BROKER_FILES = (COOKIE, CONFIG, ADVANCED, ENVIRONMENT, INETRC, BROKER_DROP_IN)
+TELL_LEADERS = "/usr/lib/fournines/rabbitmq_leaders.erl"   # clustered brokers only
+EPMD_FILES = (EPMD_DROP_IN,)
+WATCHDOG_UNIT, WATCHDOG = "fournines-broker-guard.service", "/usr/lib/fournines/broker_guard.py"
+WATCHDOG_UNIT_FILE = f"/etc/systemd/system/{WATCHDOG_UNIT}"
+WATCHDOG_QUESTION = "/usr/lib/fournines/broker_guard.erl"
+WATCHDOG_FILES = (WATCHDOG_UNIT_FILE, WATCHDOG, WATCHDOG_QUESTION, UNIT_STATUS)
+IDENTITY = tls.Identity("/etc/rabbitmq/tls", group="rabbitmq", combined=True)
+DISTRIBUTION_TLS = "/etc/rabbitmq/inter_node_tls.config"
+RELAY_UNIT, RELAY_PORT = "fournines-erl-call-relay.service", 25671
+RELAY = "/usr/lib/fournines/erl_call_relay.py"
+RELAY_FILES = (f"/etc/systemd/system/{RELAY_UNIT}", RELAY)
+SYNC_QUEUES = "/usr/lib/fournines/rabbitmq_sync.erl"
+HEAT_QUEUES = rabbitmq.Policy("fournines-heat", r"^(engine_worker|heat-engine-listener)\.[0-9a-f-]{36}$",
+                              {"expires": 3_600_000})
+"""An engine has a new ID at each start, and leaves its two queues behind. They go after an unused hour."""
+
+_IPPROTO_TCP, _TCP_USER_TIMEOUT = 6, 18     # netinet/in.h, linux/tcp.h
+LOAD_TABLES_ATTEMPTS, LOAD_TABLES_S = 10, 30.0
+# The volume's mount point. The HA Guide mounts it one level higher, which hides the Erlang cookie.
+DATADIR = "/var/lib/rabbitmq/mnesia"
+# RabbitMQ does not sync a new virtual host's files. After a power loss within about 30 s they are empty, and
+# every start hangs (rabbitmq-server issue 16847; seen with 3.10.8).
+WRITTEN = systemd.command(["/bin/sync", "--file-system", DATADIR])
+
+
+def member(node: str) -> str:
+    """The Erlang node name of the broker on that node."""
+    return f"rabbit@{node}"
+
+
+def query_address(cluster: Cluster, node: Node) -> str:
+    """Where erl_call on that node reaches its broker, as ``ADDRESS:PORT``."""
+    return f"127.0.0.1:{RELAY_PORT}" if cluster.tls.backends else f"{node.replication}:{DISTRIBUTION_PORT}"
+
+
+def replicas(members: int) -> int:
+    """The replica count of a quorum queue: one per broker, but at most five, because each slows writes."""
+    return min(members, 5)
+
+
+def cookie_file(site: Site) -> NodeFile:
+    """The broker reads it at its start, and its tools each time."""
+    return NodeFile(COOKIE, site.secret(COOKIE_SECRET).encode(), 0o400, "rabbitmq", "rabbitmq", secret=True)
+
+
+def definitions(site: Site, queue_type: str = "quorum") -> bytes:
+    """The accounts and policies that a broker loads at its start."""
+    found = site_definitions(site, queue_type)
+    if any(each.user == "heat" for each in site.exchange.broker_accounts):
+        policy = replace(HEAT_QUEUES, vhost=site.cluster.specs.messaging.rpc_virtual_host)
+        found = replace(found, policies=(*found.policies, policy))
+    return rabbitmq.emit_definitions(found).encode()
+
+
+def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
+    """Everything that the broker on ``node`` reads."""
+    spec = site.cluster.spec(MessagingSpec) or MessagingSpec()
+    return (
+        cookie_file(site),
+        NodeFile(CONFIG, rabbitmq.emit(_config(site, node, spec)).encode()),
+        NodeFile(ADVANCED, erlang.emit(_advanced(site, node)).encode()),
+        NodeFile(ENVIRONMENT, environment.emit(_environment(site, node, spec)).encode()),
+        NodeFile(INETRC, _inetrc(site).encode()),
+        *(NodeFile(path, b"[rabbitmq_prometheus].\n") for path in plugin_files(site)),
+        NodeFile(DEFINITIONS, definitions(site), 0o640, "root", "rabbitmq", secret=True),
+        NodeFile(BROKER_DROP_IN, systemd.emit(_broker_drop_in(site)).encode()),
+        *(script("zed", path, 0o644) for path in patches(site)),
+        script("rabbitmq", SYNC_QUEUES, 0o644),
+        NodeFile(EPMD_DROP_IN, systemd.emit(_epmd_drop_in(node)).encode()),
+        NodeFile(WATCHDOG_UNIT_FILE, systemd.emit(_watchdog_unit(site, node)).encode()),
+        script("rabbitmq", WATCHDOG),
+        script("rabbitmq", WATCHDOG_QUESTION, 0o644),
+        *library("unit_status"),
+        *(_tls_files(site, node) if site.cluster.tls.backends else ()),
+    )
+
+
+def _tls_files(site: Site, node: Node) -> tuple[NodeFile, ...]:
+    """Brokers and rabbitmqctl present the node's certificate to each other."""
+    both: dict[str, erlang.Term] = {"cacertfile": IDENTITY.ca, "certfile": IDENTITY.certificate,
+                                    "keyfile": IDENTITY.key, "verify": erlang.Atom("verify_peer")}
+    options = erlang.proplist({
+        "server": erlang.proplist({**both, "fail_if_no_peer_cert": erlang.boolean(True)}),
+        "client": erlang.proplist(both)})
+    return (*IDENTITY.files(site, node), NodeFile(DISTRIBUTION_TLS, erlang.emit(options).encode()),
+            NodeFile(RELAY_FILES[0], systemd.emit(_relay_unit(site, node)).encode()),
+            script("rabbitmq", RELAY))
+
+
+def plugin_files(site: Site) -> tuple[str, ...]:
+    """The list of enabled plugins, if the cluster file asks for metrics."""
+    return (PLUGINS,) if (site.cluster.spec(MessagingSpec) or MessagingSpec()).metrics else ()
+
+
+def patches(site: Site) -> tuple[str, ...]:
+    """The Erlang files that a clustered broker evaluates at boot. Only RabbitMQ 3.10 gets any."""
+    return (LOAD_CODE, TELL_LEADERS) if Patch.RABBITMQ in site.distribution.patches else ()
+
+
+def evaluating(*files: str) -> str:
+    """The environment setting that makes Erlang evaluate these files before RabbitMQ starts."""
+    # Erlang splits the variable into words and removes unescaped quotes.
+    return systemd.word("ERL_AFLAGS=" + " ".join(f'-eval file:eval(\\"{file}\\").' for file in files))
+
+
+def _config(site: Site, node: Node, spec: MessagingSpec) -> rabbitmq.Document:
+    peers = {f"cluster_formation.classic_config.nodes.{number}": member(name)
+             for number, name in enumerate(site.controllers, 1)}
+    memory = ({"vm_memory_high_watermark.absolute": f"{spec.memory_limit_mb}MB"} if spec.memory_limit_mb
+              else {"vm_memory_high_watermark.relative": spec.memory_share})
+    return rabbitmq.document({
+        "cluster_name": site.cluster.name,
+        "cluster_formation.peer_discovery_backend": "classic_config",
+        **peers,
+        "cluster_partition_handling": "pause_minority",
+        **_listeners(site.cluster, node),
+        # HAProxy's checks open and close several AMQP connections a second. Each would log a warning.
+        "log.connection.level": "error",
+        "loopback_users.guest": True,
+        "load_definitions": DEFINITIONS,
+        "net_ticktime": round(site.timers.seconds("rabbitmq.net_ticktime")),
+        "heartbeat": round(site.timers.seconds("rabbitmq.heartbeat")),
+        **memory,
+        **({"prometheus.tcp.ip": str(node.management), "prometheus.tcp.port": METRICS_PORT}
+           if spec.metrics else {}),
+        "disk_free_limit.absolute": f"{spec.disk_reserve_mb}MB",
+        # After a clean stop of all brokers, the others wait for the one that stopped last.
+        "mnesia_table_loading_retry_limit": LOAD_TABLES_ATTEMPTS,
+        "mnesia_table_loading_retry_timeout": round(LOAD_TABLES_S * 1000),
+    })
+
+
+def _listeners(cluster: Cluster, node: Node) -> dict[str, Scalar]:
+    """Clients log in with a password, so they need no certificate."""
+    plain: dict[str, Scalar] = ({"listeners.tcp.management": f"{node.management}:{PORT}"}
+                                if backends.accepts_plain_text(cluster) else {"listeners.tcp": "none"})
+    if not cluster.tls.backends:
+        return plain
+    return {**plain, "listeners.ssl.management": f"{node.management}:{backends.BROKER_TLS_PORT}",
+            "ssl_options.cacertfile": IDENTITY.ca, "ssl_options.certfile": IDENTITY.certificate,
+            "ssl_options.keyfile": IDENTITY.key, "ssl_options.verify": "verify_none"}
+
+
+def _advanced(site: Site, node: Node) -> erlang.Term:
+    options = erlang.List((_user_timeout(site),))
+    return erlang.proplist({
+        "kernel": erlang.proplist({
+            "inet_dist_use_interface": _address(node.replication),
+            "inet_dist_listen_options": options,
+            "inet_dist_connect_options": options}),
+        "rabbit": erlang.proplist({"quorum_cluster_size": replicas(len(site.controllers))}),
+        "aten": erlang.proplist({"poll_interval": site.timers.ms("rabbitmq.aten_poll_interval")}),
+    })
+
+
+def _user_timeout(site: Site) -> erlang.Term:
+    """``{raw, Protocol, Option, Value}``; see inet:setopts/2. The value is a native C integer, which is
+    little-endian on all Debian architectures except s390x."""
+    value = site.timers.ms("rabbitmq.peer_user_timeout").to_bytes(4, "little")
+    return erlang.Tuple((erlang.Atom("raw"), _IPPROTO_TCP, _TCP_USER_TIMEOUT, value))
+
+
+def _environment(site: Site, node: Node, spec: MessagingSpec) -> environment.Document:
+    """Read by the server and by rabbitmqctl, which must resolve node names the same way."""
+    resolver = f'-kernel inetrc "{INETRC}"'
+    if site.cluster.tls.backends:
+        resolver += f" -proto_dist inet_tls -ssl_dist_optfile {DISTRIBUTION_TLS}"
+    schedulers = f" +S {spec.schedulers}:{spec.schedulers}" if spec.schedulers else ""
+    return environment.document({
+        "NODENAME": member(node.name),
+        "ERL_EPMD_ADDRESS": node.replication,
+        **({"ENABLED_PLUGINS_FILE": PLUGINS} if spec.metrics else {}),
+        "SERVER_ADDITIONAL_ERL_ARGS": resolver + schedulers,
+        # RabbitMQ 4 passes these through ERL_FLAGS, where Erlang removes bare quotes.
+        "CTL_ERL_ARGS": resolver.replace('"', '\\"') if site.distribution.rabbitmq >= (4, 0) else resolver,
+    })
+
+
+def _inetrc(site: Site) -> str:
+    """Erlang's hosts table. See Inet Configuration in the ERTS User's Guide."""
+    hosts = [(node.replication, node.name) for node in site.cluster.controllers]
+    terms: list[erlang.Term] = [
+        erlang.Tuple((erlang.Atom("host"), _address(address), erlang.List((name,))))
+        for address, name in (*hosts, (IPv4Address("127.0.0.1"), "localhost"))]
+    terms.append(erlang.pair("lookup", erlang.List((erlang.Atom("file"), erlang.Atom("native")))))
+    return erlang.emit(*terms)
+
+
+def _address(address: IPv4Address) -> erlang.Tuple:
+    return erlang.Tuple(tuple(address.packed))
+
+
+def _broker_drop_in(site: Site) -> systemd.Document:
+    waiting_s = LOAD_TABLES_ATTEMPTS * LOAD_TABLES_S
+    return systemd.document({
+        "Unit": {
+            "After": "network-online.target",
+            "Wants": "network-online.target",
+            "StartLimitIntervalSec": 0,   # keep retrying, even if the peers return hours later
+        },
+        "Service": {
+            "Restart": "on-failure",
+            "RestartSec": site.timers.seconds("systemd.restart_delay"),
+            "Environment": evaluating(*patches(site), SYNC_QUEUES),
+            "ExecStartPost": WRITTEN,
+            "TimeoutStartSec": waiting_s + 300,
+        },
+    })
+
+
+def _epmd_drop_in(node: Node) -> systemd.Document:
+    """epmd reveals the distribution port to any client, so it listens only on replication and loopback."""
+    addresses = dict.fromkeys((str(node.replication), "127.0.0.1"))
+    return systemd.document({"Socket": {
+        "ListenStream": ["", *(f"{address}:{EPMD_PORT}" for address in addresses)],
+        "FreeBind": True,
+    }})
+
+
+def _relay_unit(site: Site, node: Node) -> systemd.Document:
+    command = (RELAY, RELAY_PORT, f"{node.replication}:{DISTRIBUTION_PORT}", IDENTITY.key, IDENTITY.ca)
+    return systemd.document({
+        "Unit": {"Description": "TLS relay from erl_call to the local RabbitMQ", "StartLimitIntervalSec": 0},
+        "Service": {"User": "rabbitmq", "ExecStart": systemd.command(command), "Restart": "always",
+                    "RestartSec": site.timers.seconds("systemd.restart_delay"), "NoNewPrivileges": True,
+                    "CapabilityBoundingSet": ""},
+        "Install": {"WantedBy": "multi-user.target"},
+    })
+
+
+def _watchdog_unit(site: Site, node: Node) -> systemd.Document:
+    poll_s = site.timers.seconds("rabbitmq.net_ticktime")
+    return systemd.document({
+        "Unit": {"Description": "RabbitMQ watchdog: restarts a partitioned or stuck broker",
+                 "After": BROKER_UNIT, "StartLimitIntervalSec": 0},
+        "Service": {"ExecStart": systemd.command((WATCHDOG, query_address(site.cluster, node), poll_s,
+                                                  member(node.name), *map(member, site.controllers))),
+                    "NotifyAccess": "main",
+                    "Restart": "always", "RestartSec": site.timers.seconds("systemd.restart_delay")},
+        "Install": {"WantedBy": "multi-user.target"},
+    })

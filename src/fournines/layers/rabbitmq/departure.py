@@ -1,0 +1,144 @@
+"""Take brokers out of the RabbitMQ cluster, with their quorum queue replicas, and delete computes' queues.
+
+A reinstalled broker must be forgotten too. The others would refuse it, because it does not know of them.
+"""
+
+from __future__ import annotations
+
+import json
+import shlex
+from dataclasses import dataclass, replace
+from importlib.resources import files as package_files
+
+from fournines.blueprint.contribution import Invariant
+from fournines.blueprint.node_names import name_list
+from fournines.blueprint.operation import Work
+from fournines.blueprint.predicate import All, Evaluation, Fact, Not, OnAny, Surely, Test
+from fournines.blueprint.requests import JsonValue, Run, RunInUnit
+from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
+from fournines.blueprint.steps import Step
+from fournines.cluster.topology import COMPUTE
+from fournines.layers.common.departure import Departure, Split
+from fournines.layers.common.layer import Site
+from fournines.layers.rabbitmq import artifacts, health
+from fournines.layers.rabbitmq.procedures import RETRIED
+
+PLACEMENT = "messaging.placement"
+COMPUTE_QUEUES = "messaging.compute queues"
+_END_OF_LIST = "end"   # erl_call prints nothing and exits with 0 if the query fails
+_TOOL_S = 600.0   # every queue changes its members by a Raft round
+
+
+@dataclass(frozen=True, slots=True)
+class Placement:
+    """Where the queues are. Each entry has a set of nodes, and one of the queues on exactly those."""
+
+    replicated: tuple[tuple[frozenset[str], str], ...]
+    unreplicated: tuple[tuple[frozenset[str], str], ...]
+    """Durable classic queues that have messages."""
+
+    @property
+    def hosts(self) -> frozenset[str]:
+        """The nodes with any replica."""
+        return frozenset(node for nodes, _ in self.replicated for node in nodes)
+
+
+def parse_placement(reply: JsonValue) -> Placement:
+    """Parse the output of ``placement.erl``."""
+    try:
+        said = json.loads(str(reply["stdout"]) if isinstance(reply, dict) else "")
+        return Placement(*(tuple((frozenset(name.removeprefix("rabbit@") for name in row["nodes"]),
+                                  str(row["queue"])) for row in said[kind])
+                           for kind in ("replicated", "unreplicated")))
+    except (ValueError, KeyError, TypeError) as problem:
+        raise Unreadable(f"not a list of queues: {problem}") from None
+
+
+@dataclass(frozen=True, slots=True)
+class QueuesSurvive:
+    """No queue has half or more of its replicas, or its only messages, on the leaving brokers."""
+
+    leaving: tuple[str, ...]
+
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
+        found = snapshot.value(node, PLACEMENT)
+        if not isinstance(found, Placement):
+            return Evaluation(None, f"{node}: {PLACEMENT}: {found}")
+        lost = [f"queue {queue} is on {name_list(sorted(nodes))}"
+                for nodes, queue in (*found.replicated, *found.unreplicated)
+                if nodes and 2 * len(nodes.intersection(self.leaving)) >= len(nodes)]
+        return Evaluation(not lost, "; ".join(lost) or str(self))
+
+    def __str__(self) -> str:
+        return f"every queue keeps a majority of its replicas without {name_list(self.leaving)}"
+
+
+def forget(site: Site, departure: Departure) -> Work:
+    """Delete the replicas of each departing broker, then the broker."""
+    members = departure.split(departure.before.controllers)
+    if not members.leaving or site.cluster.pattern("messaging") == "active-passive":
+        return Work()
+    question = (package_files("fournines.layers.rabbitmq") / "node" / "placement.erl").read_text("utf-8")
+    asked = _ask(site, members.staying, question)
+    survive = QueuesSurvive(members.names)
+    stopped = (Invariant(f"the former broker of {name} does not run",
+                         Not(OnAny(members.staying, Surely(Fact(health.BROKER, "running", Test.HAS, name)))),
+                         "power the former machine off, or make it reachable; if it has only just gone, "
+                         "try again in a minute")
+               for name in members.names if name not in departure.running)
+    work = Work(probes=(Probe(PLACEMENT, asked, parse_placement),), requires=(
+        members.majority("RabbitMQ", health.SERVES), *stopped,
+        Invariant(str(survive), OnAny(members.staying, survive),
+                  "add replicas on the other brokers (rabbitmq-queues grow), let consumers empty a classic "
+                  "queue, or delete the queue")))
+    for name in members.names:
+        work = work.then(Work(_steps(members, name)))
+    return work
+
+
+def _ask(site: Site, brokers: tuple[str, ...], question: str) -> dict[str, Run]:
+    return {name: replace(health.asking(artifacts.query_address(site.cluster, site.cluster.node(name))),
+                          stdin=question) for name in brokers}
+
+
+def _steps(members: Split, name: str) -> tuple[Step, ...]:
+    broker = artifacts.member(name)
+    shrink = members.step(f"messaging: delete the queue replicas of {name}",
+                          "a queue would wait for that replica to catch up",
+                          lambda _: (Run((*RETRIED, "rabbitmq-queues", "shrink", broker),
+                                         timeout_s=_TOOL_S),),
+                          done=Not(Fact(PLACEMENT, "hosts", Test.HAS, name)), healthy=health.SERVES)
+    command = RunInUnit("fournines-forget-broker.service", ("rabbitmqctl", "forget_cluster_node", broker),
+                        timeout_s=_TOOL_S)
+    return shrink, members.step(
+        f"messaging: forget the broker of {name}", "the others count it towards their majority",
+        lambda _: (command,), done=All((health.SERVES, Not(Fact(health.BROKER, "members", Test.HAS, name)))),
+        healthy=health.SERVES, needs=(shrink.name,))
+
+
+def delete_compute_queues(site: Site, departure: Departure) -> Work:
+    """The RPC queues of a removed nova-compute never expire, unlike its reply and fanout queues."""
+    computes = departure.split(departure.before.with_role(COMPUTE)).names
+    if departure.returns or not computes or site.cluster.pattern("messaging") == "active-passive":
+        return Work()
+    brokers = departure.split(departure.before.controllers)
+    pattern = f"^compute(-alt)?[.]({'|'.join(computes)})([.]|$)"   # Nova's host may be an FQDN
+    question = ('ready = rabbit_boot_state:get(), [io:format("~s~n", [Name])'
+                ' || {resource, <<"/">>, _, Name} <- rabbit_amqqueue:list_names(),'
+                f' re:run(Name, "{pattern}") =/= nomatch], io:put_chars("{_END_OF_LIST}").\n')
+    probe = Probe(COMPUTE_QUEUES, _ask(site, brokers.staying, question), _parse_queues)
+    delete = (f"rabbitmqctl --silent list_queues name | sed -nE {shlex.quote(f'/{pattern}/p')}"
+              " | xargs -rn1 rabbitmqctl delete_queue")
+    step = brokers.step(
+        f"messaging: delete the RPC queues of {name_list(computes)}",
+        "a later compute of the same name would get the requests in them",
+        lambda _: (Run(("bash", "-o", "pipefail", "-c", delete), timeout_s=_TOOL_S),),
+        done=Fact(COMPUTE_QUEUES, desired=()), healthy=health.SERVES)
+    return Work((step,), (probe,))
+
+
+def _parse_queues(reply: JsonValue) -> tuple[str, ...]:
+    lines = str(reply["stdout"]).split() if isinstance(reply, dict) else []
+    if lines[-1:] != [_END_OF_LIST]:
+        raise Unreadable("not a list of queues")
+    return tuple(lines[:-1])

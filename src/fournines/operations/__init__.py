@@ -1,0 +1,1 @@
+"""What the commands and ``fournines.api`` do. ``operation`` and ``running`` serve the named ones."""

@@ -1,0 +1,1 @@
+"""Backup and restore: the archive, the streams to and from nodes, and the two operations."""

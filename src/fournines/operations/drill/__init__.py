@@ -1,0 +1,1 @@
+"""Run drills on a cluster of ours or on any cloud, and write their reports."""

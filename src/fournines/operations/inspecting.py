@@ -1,0 +1,124 @@
+"""The operations that read the nodes and change nothing on them: plan, status and verify."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import AsyncIterator, Callable, Mapping
+from contextlib import asynccontextmanager
+from dataclasses import replace
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from fournines.operations.checking import refuse_unsafe
+from fournines.operations.connection import Via, connected, is_cloud_lab, is_real
+from fournines.operations.context import Notify, Opened, ignore
+from fournines.operations.lab_settings import as_reached
+
+if TYPE_CHECKING:
+    from fournines.cluster.secrets import SecretStore
+    from fournines.engine.compile import Blueprint
+    from fournines.engine.plan import Plan
+    from fournines.engine.status import Status
+    from fournines.engine.verify import Checked
+    from fournines.transport.node import Node
+
+
+def plan(opened: Opened, *, via: Via = Via.AUTO, ssh_config: Path | None = None,
+         on_notice: Notify = ignore, preflight: bool = True) -> Plan:
+    """Compare the nodes with the cluster file. Secrets that do not exist yet are generated and stored.
+
+    The plan's ``actions`` are what ``apply`` would do, and ``blocking`` has any reasons why it would refuse.
+    ``disruptive`` has the changes since the last apply that users will notice.
+    While TLS is being turned on in a running cluster, it is the plan of the next stage.
+    With ``preflight``, real hosts are first checked for what would make the deployment fail.
+    Raises ``Refused`` if the secret store is older than the cluster's, and ``ClusterFileError`` if the file
+    risks a loss or a leak that it does not accept, or does not name a default that is newer than the cluster.
+    """
+    refuse_unsafe(opened)
+    opened = as_reached(opened, via, ssh_config)
+    store = opened.store()
+
+    async def run() -> Plan:
+        async with _prepared(opened, store, via, ssh_config) as (nodes, blueprint):
+            from fournines.operations import tls_stages
+            from fournines.operations.nodes.roster import survey
+            from fournines.operations.planning import check_hosts, plan_with_diffs
+            from fournines.operations.record.changes import pending
+            from fournines.operations.record.precondition import refuse_outdated_store
+
+            await refuse_outdated_store(opened, store, nodes, via, ssh_config, on_notice)
+            checked = preflight and is_real(opened, via, ssh_config)
+            members = await survey(opened.cluster, blueprint, nodes)
+            entering = replace(opened, joining=members.joining)
+            if members.joining:
+                blueprint = entering.blueprint(store)
+            changes = await pending(opened, store, nodes)
+            findings = (*members.findings, *(() if changes.is_known else members.unrecorded_vip),
+                        *(await check_hosts(opened, blueprint, nodes) if checked else ()))
+            for stage in (stages := await tls_stages.stages(entering, store, nodes)):
+                staged = changes.completed(blueprint if stage is entering else stage.blueprint(store), stage,
+                                           store)
+                found = await plan_with_diffs(staged, nodes, store.mask, stage, changes.former)
+                if stage is not entering and found.exit_code:
+                    on_notice(f"{tls_stages.describe(stage, stages)}; apply continues with the later stages")
+                    break
+            if halt := changes.stopping(staged, stage, store):
+                first = await plan_with_diffs(halt, nodes, store.mask)
+                found = replace(found, waves=(*first.waves, *found.waves))
+            return changes.classified(found).after_preflight(findings)
+
+    return asyncio.run(run())
+
+
+def status(opened: Opened, *, via: Via = Via.AUTO, ssh_config: Path | None = None) -> Status:
+    """Get each service's state, the singleton roles, each layer's health and the failure tolerance."""
+    found, _ = health(opened, via=via, ssh_config=ssh_config)
+    return found
+
+
+def verify(opened: Opened, *, wait_s: float = 0.0, via: Via = Via.AUTO, ssh_config: Path | None = None,
+           on_wait: Callable[[str, float], None] | None = None) -> tuple[Checked, ...]:
+    """Evaluate every invariant. Each result's ``finding`` is None if its invariant holds.
+
+    Polls for up to ``wait_s`` seconds until all required invariants hold. Whenever the first unmet one
+    changes, ``on_wait`` gets its description and the seconds waited.
+    """
+    from fournines.engine.wait_healthy import check
+
+    opened = as_reached(opened, via, ssh_config)
+
+    async def run() -> tuple[Checked, ...]:
+        async with _prepared(opened, opened.store(), via, ssh_config) as (nodes, blueprint):
+            return await check(blueprint, nodes, wait_s, on_wait, paced=is_cloud_lab(opened, via))
+
+    return asyncio.run(run())
+
+
+def health(opened: Opened, *, wait_s: float = 0.0, via: Via = Via.AUTO, ssh_config: Path | None = None,
+           on_wait: Callable[[str, float], None] | None = None) -> tuple[Status, tuple[Checked, ...]]:
+    """The results of ``status`` and ``verify`` from the same probes, after waiting as ``verify`` does."""
+    from fournines.engine.observe import observe_twice
+    from fournines.engine.verify import verify as evaluate
+    from fournines.engine.wait_healthy import check
+    from fournines.operations.record import releases
+
+    opened = as_reached(opened, via, ssh_config)
+    paced = is_cloud_lab(opened, via)
+
+    async def run() -> tuple[Status, tuple[Checked, ...]]:
+        async with _prepared(opened, opened.store(), via, ssh_config) as (nodes, blueprint):
+            if wait_s:
+                await check(blueprint, nodes, wait_s, on_wait, paced=paced)
+            snapshot = await observe_twice(nodes, (*blueprint.probes, releases.probe(opened.cluster)),
+                                           paced=paced)
+            return releases.status(opened.cluster, blueprint, snapshot), evaluate(blueprint, snapshot)
+
+    return asyncio.run(run())
+
+
+@asynccontextmanager
+async def _prepared(opened: Opened, store: SecretStore, via: Via,
+                    ssh_config: Path | None) -> AsyncIterator[tuple[Mapping[str, Node], Blueprint]]:
+    """Compile in a thread while the connections open."""
+    async with connected(opened, via, ssh_config) as nodes:
+        yield nodes, await asyncio.to_thread(opened.blueprint, store)

@@ -1,0 +1,1 @@
+"""Operations on nodes: drain, resume, reboot, replace and remove."""

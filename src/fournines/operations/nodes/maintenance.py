@@ -1,0 +1,175 @@
+"""Drain a node, resume it, and reboot the nodes one at a time.
+
+A drained node keeps its services running and its votes, but has no role and gets no work. It may be stopped.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from dataclasses import replace
+
+from fournines.blueprint import drained as mark
+from fournines.blueprint.contribution import Invariant
+from fournines.blueprint.node_names import name_list
+from fournines.blueprint.operation import Work, can_spare
+from fournines.blueprint.predicate import All, Fact, OnAny
+from fournines.cluster.topology import Cluster
+from fournines.cluster.wording import proposal
+from fournines.engine.apply import COMES_LATE_S
+from fournines.engine.observe import consulted
+from fournines.engine.verify import verify_one
+from fournines.errors import Refused
+from fournines.layers.common.lifecycle import Drain, Resume
+from fournines.layers.host import maintenance as host
+from fournines.operations.operation import Context, Operation, Stage, Steps
+
+BOOT_WITHIN_S = 900.0
+
+
+def drain(node: str) -> Operation:
+    """Move every role and all work off the node. Refused unless the cluster could then lose it."""
+    async def stages(context: Context) -> list[Stage]:
+        await _require_reachable(context, node)
+        return drain_stages(context, node)
+
+    return Operation(f"drain {node}", stages)
+
+
+def resume(node: str) -> Operation:
+    """Undo a drain, and wait until the cluster is healthy. Nothing moves back.
+
+    It does not depend on the node's mark, which a node that was reinstalled meanwhile has lost.
+    """
+    async def stages(context: Context) -> list[Stage]:
+        await _require_reachable(context, node)
+        return resume_stages(context, node)
+
+    return Operation(f"resume {node}", stages)
+
+
+def reboot(nodes: Sequence[str] = (), *, within_s: float = BOOT_WITHIN_S) -> Operation:
+    """Drain, reboot and resume these nodes, or all, one at a time. One that was drained before stays so.
+
+    ``within_s`` is how long each may take to boot, and then the cluster to become healthy.
+    """
+    async def stages(context: Context) -> list[Stage]:
+        cluster = context.opened.cluster
+        _require_known(cluster, nodes)
+        names = [each.name for each in cluster.nodes if not nodes or each.name in nodes]
+        continues = bool(context.remembered)
+        now, marked = await _boot_ids(context, names), await drained(context)
+        if not continues:
+            await context.require_healthy()
+            await _require_spare(context, names)
+        before, stay = context.remember("boot ids", now), context.remember("drained", list(marked))
+        under_way = [node for node in names if node not in now or (node in marked and node not in stay)]
+        left = [node for node in names if node not in under_way and now[node] == before.get(node, now[node])]
+        if done := [node for node in names if node not in (*under_way, *left)]:
+            context.notice(f"rebooted since the unfinished run began, and left out: {name_list(done)}")
+        context.result["nodes"] = [*under_way, *left]
+        found: list[Stage] = []
+        for node in under_way:
+            found += _cycle(context, node, before.get(node, ""), within_s, resumes=node not in stay,
+                            goes_down=node in now and now[node] == before.get(node))
+        if continues and not under_way:
+            found.append(Steps("wait until the cluster is healthy", Work(), within_s))
+        for node in left:
+            found += _cycle(context, node, now[node], within_s, resumes=node not in stay)
+        return found
+
+    return Operation(" ".join(("reboot", *sorted(set(nodes)))), stages,
+                     f"Reboot {', '.join(nodes) or 'all nodes'}, one at a time?")
+
+
+async def drained(context: Context) -> tuple[str, ...]:
+    """The reachable nodes that are drained, even if only partly."""
+    return tuple(mark.drained_nodes(await context.observe((mark.probe(context.nodes),))))
+
+
+def drain_stages(context: Context, node: str) -> list[Stage]:
+    """The stages that drain the node. They are refused unless the cluster could lose it at that time."""
+    site, (first, *later) = context.site, Drain
+    work = ((Work(requires=_can_spare(context, node)) + _reads_mark(context, node))
+            .then(context.in_phases((first,), lambda life: life.drain, node))
+            .then(host.begin_drain(site, node))
+            .then(context.in_phases(later, lambda life: life.drain, node)).then(host.end_drain(site, node)))
+    steps = tuple(replace(step, unless=step.unless and mark.DoneOrStopped(node, step.unless))
+                  for step in work.steps)
+    return [Steps(f"drain {node}", replace(work, steps=steps))]
+
+
+def resume_stages(context: Context, node: str, healthy_within_s: float = COMES_LATE_S) -> list[Stage]:
+    """The stages that undo a drain. They end when every invariant holds."""
+    site = context.site
+    work = (host.begin_resume(site, node).then(context.in_phases(Resume, lambda life: life.resume, node))
+            .then(host.end_resume(site, node)))
+    return [Steps(f"resume {node}", work, healthy_within_s)]
+
+
+async def reboot_stages(context: Context, node: str, within_s: float = BOOT_WITHIN_S) -> list[Stage]:
+    """The stages that reboot a node that is drained by then, and wait until the cluster is healthy."""
+    now = (await _boot_ids(context, (node,))).get(node, "")
+    return _restart(context, node, context.remember(f"boot id of {node}", now), within_s)
+
+
+def _restart(context: Context, node: str, boot_id: str, within_s: float) -> list[Stage]:
+    going_down = Work(requires=_can_spare(context, node)) + host.reboot(node, boot_id)
+    return [Steps(f"reboot {node}", going_down),
+            Steps(f"wait until {node} is back", host.booted(node, boot_id, within_s), within_s)]
+
+
+def _cycle(context: Context, node: str, boot_id: str, within_s: float, *, resumes: bool,
+           goes_down: bool = True) -> list[Stage]:
+    """Without ``goes_down``, an earlier run has rebooted the node already."""
+    going_down, coming_back = _restart(context, node, boot_id, within_s)
+    return [*((*drain_stages(context, node), going_down) if goes_down else ()), coming_back,
+            *(resume_stages(context, node, within_s) if resumes else ())]
+
+
+def _can_spare(context: Context, node: str) -> tuple[Invariant, ...]:
+    """Another drained node does not count, because it may be stopped at any time."""
+    return can_spare((replace(each, healthy=All((mark.InService(), each.healthy)))
+                      for each in context.blueprint.members), node)
+
+
+def _reads_mark(context: Context, node: str) -> Work:
+    """The scripts that an early version of Fournines installed would ignore the mark."""
+    probes = tuple(mark.read_by(node, each.path) for each in context.blueprint.files[node]
+                   if mark.MARK.encode() in each.content)
+    reads = OnAny((node,), All(tuple(Fact(each.name) for each in probes)))
+    return Work(probes=probes, requires=(Invariant(f"the health checks on {node} are up to date", reads,
+                                                   "fournines apply"),)) if probes else Work()
+
+
+async def _require_spare(context: Context, nodes: Collection[str]) -> None:
+    """Refuse at once what would otherwise be refused halfway."""
+    needed = [each for node in nodes for each in _can_spare(context, node)]
+    snapshot = await context.observe(context.blueprint.probes,
+                                     consulted((each.holds for each in needed), "", context.blueprint.nodes))
+    for invariant in needed:
+        if finding := verify_one(invariant, snapshot).finding:
+            raise Refused(f"{finding.summary}: {finding.detail}", hint=finding.remedy)
+
+
+async def _boot_ids(context: Context, nodes: Collection[str]) -> dict[str, str]:
+    """Of the nodes that answer."""
+    snapshot = await context.observe((host.boot_ids(nodes),))
+    return {node: str(value) for node, value in snapshot.known(host.BOOT_ID).items()}
+
+
+def _require_known(cluster: Cluster, nodes: Collection[str]) -> None:
+    names = [each.name for each in cluster.nodes]
+    for node in nodes:
+        if node not in names:
+            raise Refused(f"the cluster {cluster.name} has no node {node}", hint=proposal(node, names))
+    if "host" not in cluster.layers:
+        raise Refused("maintenance needs the layer host, which reports the drained nodes",
+                      hint="write host: {} under layers, then: fournines apply")
+
+
+async def _require_reachable(context: Context, node: str) -> None:
+    _require_known(context.opened.cluster, (node,))
+    snapshot = await context.observe((mark.probe((node,)),))
+    if node in snapshot.gone:
+        raise Refused(f"{node} is {snapshot.gone[node]}",
+                      hint="bring it back first; the drained state is kept on the node itself")

@@ -1,0 +1,83 @@
+"""Stop the services of nodes that are being removed, and keep them from starting at boot."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import suppress
+from dataclasses import replace
+
+from fournines.blueprint.operation import Work
+from fournines.blueprint.predicate import Fact
+from fournines.blueprint.requests import JsonValue, Run, UnitFacts
+from fournines.blueprint.snapshot import Probe
+from fournines.blueprint.steps import Gate, On, Step
+from fournines.errors import LabError
+from fournines.layers import LAYERS
+from fournines.layers.common.departure import Departure
+from fournines.layers.common.layer import Site, lifecycles
+from fournines.layers.common.lifecycle import Stop
+from fournines.layers.common.retired_units import parse_running
+from fournines.operations.connection import connected
+from fournines.operations.nodes import roster
+from fournines.operations.operation import Context
+
+_HOST_NAME = "members.host name"
+_STOP_S = 600.0
+# One transaction, so that systemd stops the units in the order of a shutdown. Other units start some of them
+# even if they are disabled, so they are masked too. That fails for a unit file in /etc.
+# Init scripts are skipped: update-rc.d fails on one that was never enabled, and then no unit is disabled.
+_STOP = ('export SYSTEMCTL_SKIP_SYSV=1; units=$(systemctl list-unit-files --no-legend "$@" | cut -d" " -f1); '
+         'systemctl stop $units && systemctl disable --no-reload $units && '
+         '{ for unit in $units; do systemctl mask --no-reload "$unit"; done; systemctl daemon-reload; }')
+
+
+async def running_nodes(context: Context, departure: Departure) -> tuple[str, ...]:
+    """Connect to the removed nodes, and return those that answer. The address may have gone to another
+    machine, so a node must also have its name and belong to this cluster."""
+    for node in departure.nodes:
+        alone = replace(context.opened, cluster=replace(departure.before, nodes=(node,)))
+        with suppress(LabError):   # its machine has been deleted
+            connection = connected(alone, context.via, context.ssh_config)
+            context.nodes = {**context.nodes, **await context.closing.enter_async_context(connection)}
+    names = [name for name in departure.names if name in context.nodes]
+    marks = roster.marks_probe(context.blueprint, names)
+    found = await context.observe((marks, Probe(_HOST_NAME, dict.fromkeys(names, Run(("uname", "-n"))),
+                                                _parse_host_name)))
+    running = tuple(name for name in names if found.value(name, marks.name) == roster.DEPLOYED
+                    and found.value(name, _HOST_NAME) == name)
+    for name in departure.names:
+        if name not in running:
+            context.notice(f"{name} does not answer, so its services cannot be stopped. Reinstall it before "
+                           "it is connected to the cluster's networks again")
+    return running
+
+
+def stop_services(site: Site, departure: Departure) -> Work:
+    """The VIPs move first. Then the layers stop in the reverse order of their start."""
+    work = Work()
+    for title, units in _groups(site) if departure.running else ():
+        probe = Probe(f"members.{title}", dict.fromkeys(departure.running, UnitFacts(units)), parse_running)
+        stopped = Fact(probe.name, desired=())
+        request = Run(("sh", "-c", _STOP, "sh", *units), timeout_s=_STOP_S)
+        step = Step(title, On.EACH, dict.fromkeys(departure.running, (request,)),
+                    "the node leaves the cluster", unless=stopped, until=Gate(stopped, 60.0))
+        work = work.then(Work((step,), (probe,)))
+    return work
+
+
+def _groups(site: Site) -> Iterator[tuple[str, tuple[str, ...]]]:
+    stops = {name: life.stop for name, life in lifecycles(site.cluster, LAYERS).items()
+             if isinstance(life.stop, Stop)}
+    for stop in stops.values():
+        yield from stop.first.items()
+    for layer in reversed(LAYERS):
+        if layer.name in stops:
+            stop = stops[layer.name]
+            others = {*stop.keep, *(unit for units in stop.first.values() for unit in units)}
+            if units := tuple(each.unit for each in layer.contribute(site).services
+                              if each.unit not in others):
+                yield f"{layer.name}: stop the services", units
+
+
+def _parse_host_name(reply: JsonValue) -> str:
+    return str(reply.get("stdout") if isinstance(reply, dict) else "").strip().partition(".")[0]

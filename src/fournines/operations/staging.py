@@ -1,0 +1,91 @@
+"""Turn the steps of a stage into an ordinary blueprint and plan, and run it."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+
+from fournines.blueprint.operation import Work
+from fournines.blueprint.snapshot import Snapshot
+from fournines.engine.apply import ActionOutcome, apply
+from fournines.engine.compile import Blueprint
+from fournines.engine.environment import wheels
+from fournines.engine.events import Event
+from fournines.engine.observe import consulted, consulted_by
+from fournines.engine.plan import Plan, Wave
+from fournines.engine.planner import make_plan
+from fournines.engine.steps.desired_state import FILES
+from fournines.engine.steps.step_order import refuse_twice
+from fournines.engine.verify import verify_one
+from fournines.errors import Refused
+from fournines.findings import Severity
+from fournines.operations.operation import Context, Steps
+
+
+def work_of(context: Context, stage: Steps) -> Work:
+    """Some stages compute their work from the results of earlier ones."""
+    return stage.work if isinstance(stage.work, Work) else stage.work(context)
+
+
+def blueprint_of(context: Context, stage: Steps, work: Work) -> Blueprint:
+    """The cluster's blueprint with the steps of the work instead of its own."""
+    base = context.blueprint
+    refuse_twice("step", (step.name for step in work.steps))
+    probes = {probe.name: probe for probe in (*base.probes, *work.probes)}
+    leaving = {node: () for step in work.steps for node in step.do if node not in base.files}
+    return replace(base, steps=work.steps, probes=tuple(probes.values()), distro=None,
+                   nodes=(*base.nodes, *leaving), files={**base.files, **leaving},
+                   invariants=() if stage.healthy_within_s is None else
+                   tuple(filter(stage.awaits, base.invariants)),
+                   computes=base.computes if stage.batched else frozenset())
+
+
+async def plan_now(context: Context, blueprint: Blueprint, work: Work) -> Plan:
+    """Observe and plan. The plan is blocked if it has actions and a required condition does not hold."""
+    # The files tell whether a node was deployed with another secret store.
+    asked = consulted_by(work.steps, blueprint.nodes) | {(node, FILES) for step in work.steps
+                                                         for node in step.do}
+    plan = make_plan(blueprint, await context.observe(blueprint.probes, asked), context.mask)
+    if plan.blocking or not plan.actions or not work.requires:
+        return plan
+    snapshot = await context.observe(blueprint.probes,
+                                     consulted((each.holds for each in work.requires), "", blueprint.nodes))
+    mask, found = context.mask, [verify_one(each, snapshot).finding for each in work.requires]
+    unmet = [replace(each, detail=mask(each.detail)) for each in found if each is not None]
+    return replace(plan, blocking=tuple(each for each in unmet if each.severity is Severity.ERROR),
+                   preflight=tuple(each for each in unmet if each.severity is not Severity.ERROR))
+
+
+def plan_ahead(context: Context, blueprint: Blueprint) -> Plan:
+    """Every step, for the preview of a later stage. Today's state says nothing about what it will need."""
+    plan = make_plan(blueprint, Snapshot({}, {}), context.mask)
+    preconditions = {step.name: context.mask(str(step.only_if or "")) for step in blueprint.steps}
+    return replace(plan, relied_on=(), waves=tuple(
+        Wave(tuple(replace(step, actions=tuple(
+            replace(action, reason="if it is needed then", precondition=preconditions[step.name], changes=())
+            for action in step.actions)) for step in wave.steps)) for wave in plan.waves))
+
+
+async def run_steps(context: Context, stage: Steps, on_plan: Callable[[Plan], None],
+                    on_event: Callable[[Event], None]) -> ActionOutcome:
+    """Plan the stage and run it. Raises ``Refused`` if its plan is blocked."""
+    work = work_of(context, stage)
+    blueprint = blueprint_of(context, stage, work)
+    plan = await plan_now(context, blueprint, work)
+    for warning in plan.preflight:
+        context.notice(warning.as_lines())
+    if plan.blocking:
+        raise Refused("\n".join(": ".join(filter(None, (each.summary, each.detail)))
+                                for each in plan.blocking), hint=plan.blocking[0].remedy)
+    await wheels.fetch_for(plan, blueprint, context.notice, context.stop)
+    on_plan(plan)
+    ended = await apply(plan, blueprint, context.nodes, on_event, context.mask, stop=context.stop,
+                        comes_late_s=stage.healthy_within_s or 0.0, always_wait=True,
+                        without=(*stage.without, *context.skipped), paced=context.paced,
+                        work_timeout_s=context.opened.work_timeout_s)
+    if ended.outcome == ActionOutcome.INTERRUPTED and work.undo:
+        undo = Work(work.undo, work.probes)
+        blueprint = replace(blueprint_of(context, stage, undo), invariants=())
+        on_plan(plan := await plan_now(context, blueprint, undo))
+        await apply(plan, blueprint, context.nodes, on_event, context.mask)
+    return ActionOutcome(ended.outcome)

@@ -1,0 +1,1 @@
+"""Upgrades of packages, of the OpenStack release and of Ceph."""

@@ -1,0 +1,90 @@
+"""The VRRP quorum daemon: when it yields a VIP, how it parses packets, and where it runs."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+from fournines.layers.common.layer import Site
+from fournines.layers.haproxy import LAYER, artifacts, vrrp_quorum
+from fournines.layers.haproxy.node.vip_witness import Stance, advert_of, report_of
+
+
+def stance_beside(peers: str) -> Stance:
+    """The state of node a, with one advert per second. Each letter is a peer."""
+    return Stance("internal", "192.0.2.101", 101, {peer: peer for peer in peers}, "a", 1.0)
+
+
+def holder_beside(peers: str) -> Stance:
+    """A holder whose advert at second 0 all peers have confirmed."""
+    stance = stance_beside(peers)
+    for peer in peers:
+        stance.told(peer, {"a": 2.5}, 0)
+    stance.decide(dict.fromkeys(peers, 0), 0, holds=True, informed=True)
+    return stance
+
+
+@pytest.mark.parametrize(("peers", "hearing", "keeps"), [
+    ("bc", "b", True), ("bc", "", False), ("bcd", "bc", True), ("bcd", "b", False),
+    ("bcde", "bc", True), ("bcde", "b", False)])
+def test_a_holder_needs_a_majority(peers: str, hearing: str, keeps: bool) -> None:
+    stance = holder_beside(peers)
+    for peer in hearing:
+        stance.told(peer, {"a": 2.5}, 2)
+    stance.decide(dict.fromkeys(peers, 2), 2.5, holds=True, informed=True)
+    assert (not stance.aside) is keeps
+
+
+def test_a_daemon_that_stalled_itself_does_not_yield() -> None:
+    stance = holder_beside("bc")
+    stance.decide({"b": 0, "c": 0}, 2.9, holds=True, informed=False)
+    assert not stance.aside
+
+
+def test_a_holder_does_not_yield_if_adverts_never_passed() -> None:
+    stance = stance_beside("bc")
+    stance.decide({"b": 9, "c": 9}, 9, holds=True, informed=True)
+    assert not stance.aside
+
+
+def test_the_last_one_takes_part_again_once_the_others_are_forgotten() -> None:
+    stance = stance_beside("bc")
+    stance.decide({"b": 0, "c": 0}, 9, holds=False, informed=True)
+    assert stance.aside == "b and c are not heard"
+    stance.decide({}, 10, holds=False, informed=True)
+    assert not stance.aside
+
+
+@pytest.mark.parametrize(("heard_by_c_s", "aside"), [(0.1, False), (1.0, True)])
+def test_a_backup_yields_only_for_an_advert_that_it_missed(heard_by_c_s: float, aside: bool) -> None:
+    stance = stance_beside("bc")
+    stance.leases["b"] = 2.5
+    stance.told("c", {"b": 2.5}, heard_by_c_s)
+    stance.decide({"b": 0, "c": 2.4}, 2.5, holds=False, informed=True)
+    assert bool(stance.aside) is aside
+
+
+@pytest.mark.parametrize(("body", "read"), [
+    ("3165fa0100190000", (101, 0.25)), ("2165fa0100010000", None), ("3165", None)])
+def test_an_advert_carries_its_own_interval(body: str, read: tuple[int, float] | None) -> None:
+    assert advert_of(b"\x45" + bytes(19) + bytes.fromhex(body)) == read
+
+
+@pytest.mark.parametrize("datagram", [b"", b"\xff", b"[]", b'{"v": 1}', b'{"v": {"a": "x"}}',
+                                      pytest.param(b"[" * 60000, id="deep")])
+def test_noise_is_no_report(datagram: bytes) -> None:
+    assert report_of(datagram) is None
+
+
+def test_endless_leases_are_ignored() -> None:
+    assert report_of(b'{"v": {"a": Infinity, "b": NaN, "c": 0.5}}') == {"v": {"c": 0.5}}
+
+
+@pytest.mark.parametrize("controllers", [2, 3])
+def test_two_controllers_have_no_quorum_daemon(site: Site, controllers: int) -> None:
+    site = replace(site, cluster=replace(site.cluster, nodes=site.cluster.nodes[:controllers]),
+                   exchange=replace(site.exchange, listeners=()))
+    runs = vrrp_quorum.UNIT in [service.unit for service in LAYER.contribute(site).services]
+    tracked = "track_file" in artifacts.keepalived_text(site, site.cluster.nodes[0])
+    assert runs is tracked is (controllers == 3)

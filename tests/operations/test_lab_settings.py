@@ -1,0 +1,111 @@
+"""A file for real servers in a lab. No lab is built: tests/lab/test_smallest_file.py does that."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from fournines import api, cli
+from fournines.api import Via
+from fournines.errors import LabError
+from fournines.lab.layout import Driver, Layout, machines_of, write_layout
+from fournines.lab.paths import Paths
+from fournines.layers import nftables
+from fournines.operations import lab_settings
+
+EXAMPLES = Path(__file__).parents[2] / "examples"
+
+
+@pytest.fixture(autouse=True)
+def paths(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Paths:
+    made = Paths(labs=tmp_path / "labs")
+    for module in ("operations.context", "operations.connection", "operations.lab_settings", "lab.lab"):
+        monkeypatch.setattr(f"fournines.{module}.Paths", lambda: made)
+    monkeypatch.chdir(tmp_path)
+    return made
+
+
+def written(example: str) -> api.Opened:
+    assert cli.run(["init", "--example", example]) == 0
+    return api.load("cluster.yaml")
+
+
+def planned(opened: api.Opened, *, keep_settings: bool = False) -> tuple[api.Opened, str]:
+    said: list[str] = []
+    return lab_settings.for_lab(opened, said.append, keep_settings=keep_settings), "".join(said)
+
+
+def drivers(opened: api.Opened) -> set[Driver]:
+    return {made.driver for made in machines_of(opened.cluster, opened.hardware()).values()}
+
+
+def record(paths: Paths, opened: api.Opened) -> None:
+    """What ``lab up`` leaves on disk."""
+    cluster = opened.cluster
+    lab = paths.lab(cluster.name)
+    lab.directory.mkdir(parents=True)
+    write_layout(lab.state, Layout(cluster.name, "", "", tuple(cluster.networks),
+                                   machines_of(cluster, opened.hardware())))
+    lab_settings.note_substitutes(opened)
+
+
+@pytest.mark.parametrize("example", ["cloud", "three-controllers", "guide-two-node"])
+def test_the_lab_of_a_written_file_renders_as_its_example(example: str) -> None:
+    """Except that three-controllers.yaml turns two defaults off, and that scratch space stays on a disk."""
+    text = (EXAMPLES / f"{example}.yaml").read_text().replace(", in_memory: true", "")
+    Path("example.yaml").write_text(text.replace("quotas: false, scratch: false", "scratch: {size_gib: 1}"))
+    in_lab, said = planned(written(example))
+    assert "unlike the cluster file" in said
+    assert (in_lab.blueprint_with_placeholders().files
+            == api.load("example.yaml").blueprint_with_placeholders().files)
+
+
+@pytest.mark.parametrize("example", ["smallest", "everything"])
+def test_a_cloud_runs_in_containers_unless_it_keeps_its_settings(example: str) -> None:
+    real = api.load(EXAMPLES / f"{example}.yaml")
+    in_lab, said = planned(real)
+    assert in_lab.blueprint_with_placeholders().files
+    assert "emulation for KVM" in said
+    assert not in_lab.hardware()
+    assert planned(real, keep_settings=True) == (real, "")
+    assert Driver.QEMU in drivers(real)
+
+
+def test_tunnels_on_the_management_network_keep_the_kernel_datapath() -> None:
+    file = written("smallest").file
+    file.write_text(file.read_text().replace(", tunnel_network: tunnel", ""))
+    in_lab, said = planned(api.load(file))
+    assert "datapath" not in said
+    assert in_lab.blueprint_with_placeholders().files
+    assert drivers(in_lab) == {Driver.QEMU}
+
+
+@pytest.mark.parametrize("example", ["cloud", "production-lab", "three-controllers", "guide-two-node",
+                                     "three-node-active-passive", "three-node-shared-disk"])
+def test_a_file_for_a_lab_is_taken_as_it_is(example: str) -> None:
+    opened = api.load(EXAMPLES / f"{example}.yaml")
+    assert planned(opened) == (opened, "")
+
+
+@pytest.mark.parametrize("example", ["smallest", "guide-two-node"])
+def test_later_commands_substitute_only_in_the_lab(example: str, paths: Paths) -> None:
+    real = written(example)
+    in_lab = planned(real)[0]
+    record(paths, in_lab)
+    for via, config in ((Via.AUTO, None), (Via.SSH, paths.lab(real.cluster.name).ssh_config)):
+        assert lab_settings.as_reached(real, via, config).cluster == in_lab.cluster != real.cluster
+    assert lab_settings.as_reached(in_lab, Via.LAB).cluster == planned(real)[0].cluster == in_lab.cluster
+    on_hosts = lab_settings.as_reached(real, Via.SSH)
+    assert on_hosts is real
+    assert any(each.path == nftables.RULESET for own in on_hosts.blueprint_with_placeholders().files.values()
+               for each in own)
+    with pytest.raises(LabError, match="without --keep-settings"):
+        planned(real, keep_settings=True)
+
+
+def test_a_lab_that_kept_the_settings_goes_on_keeping_them(paths: Paths) -> None:
+    real = written("smallest")
+    record(paths, real)
+    assert planned(real) == (real, "")
+    assert lab_settings.as_reached(real, Via.LAB) is real
