@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import base64
 import hashlib
+import os
 import re
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from fournines.blueprint.files import NodeFile
+from fournines.blueprint.scripts import FOLDER, source
 from fournines.cluster import file, timers
 from fournines.cluster.certificates import QuorumCertificates
 from fournines.cluster.fernet import FernetKeys
@@ -18,8 +20,6 @@ from fournines.layers import LAYERS, SPECS
 from fournines.layers.common.resource_agents import META_DATA
 
 ROOT = Path(__file__).parents[2]
-SHIPPED = ROOT / "src" / "fournines"
-AGENTS = ROOT / "src" / "fournines" / "ocf"
 LIST = "FILES"
 _DIGEST = re.compile(r"(/opt/fournines/openstack/[0-9.]+-[a-z]+)-[0-9a-f]{8}")   # it changes with the lock
 
@@ -35,13 +35,15 @@ def blueprint(example: Path) -> Blueprint:
 def rendered(example: Path) -> dict[str, str]:
     """Map each path below the example's golden folder to its text.
 
-    Files that are installed verbatim appear only in the listing. So does the agents' meta-data, which
-    tests/ocf checks.
+    The files of ``on_node`` appear only in the listing. So does the agents' meta-data, which
+    tests/on_node/ocf checks.
     """
     compiled = blueprint(example)
-    shipped = (*sorted(SHIPPED.rglob("node/*")), *sorted(AGENTS.rglob("*.py")),
-               *sorted(AGENTS.rglob("*.sh")))
-    scripts = {path.read_bytes(): str(path.relative_to(ROOT)) for path in shipped if path.is_file()}
+    scripts = {}
+    for path in sorted(FOLDER.rglob("*")):
+        if path.is_file() and path.suffix != ".pyc":
+            name = str(path.relative_to(FOLDER))
+            scripts[path.read_bytes()] = scripts[source(*os.path.split(name)).encode()] = f"on_node/{name}"
     texts: dict[str, str] = {}
     for node in compiled.nodes:
         files = [each for each in compiled.files[node] if not each.path.startswith(META_DATA)]

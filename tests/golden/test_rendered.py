@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import difflib
+import re
 import shutil
 from pathlib import Path
 
@@ -32,7 +33,7 @@ def test_an_example_renders_to_its_golden_files(example: Path, pytestconfig: pyt
 def test_the_former_release_differs_by_its_golden_diff(tmp_path: Path, as_recorded) -> None:
     """Together with the cloud's golden files, the diff fixes what 2025.1 gets."""
     example, former = ROOT / "examples" / "cloud.yaml", tmp_path / "cloud.yaml"
-    former.write_text(example.read_text().replace("release: 2026.1", "release: 2025.1"))
+    former.write_text(re.sub(r"(?m)^release: .*", "release: 2025.1", example.read_text()))
     new, old = rendered(example), rendered(former)
     diff = "".join(f"{line}\n" for name in sorted({*new, *old}) if name.startswith(("ctl1/", "cmp1/"))
                    for line in difflib.unified_diff(new.get(name, "").splitlines(),

@@ -11,8 +11,8 @@ from collections.abc import Sequence
 
 import pytest
 
-from fournines.drills.observe.node_sampler import COROSYNC
 from fournines.drills.observe.sampling import sampling
+from fournines.on_node.drills.node_sampler import COROSYNC
 from fournines.operations.connection import Via, leave, transports_of
 from fournines.operations.context import open_cluster
 from lab.conftest import eventually, on

@@ -14,10 +14,10 @@ from pathlib import Path
 import pytest
 
 from fournines.drills.checkers.majorities import QUESTIONS
-from fournines.drills.observe.node_sampler import COROSYNC
 from fournines.errors import CommandFailed
 from fournines.lab.bmc.behaviour import NORMAL, Behaviour
 from fournines.lab.lab import Lab
+from fournines.on_node.drills.node_sampler import COROSYNC
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane, up_and_applied
 

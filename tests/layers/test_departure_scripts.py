@@ -8,10 +8,10 @@ from types import SimpleNamespace
 
 import pytest
 
-from fournines.layers.etcd.node import etcd_join
-from fournines.layers.glusterfs.node import images_bricks
-from fournines.layers.node.openstack_rest import Refusal
-from fournines.layers.openstack.node import host_records
+from fournines.on_node.etcd import etcd_join
+from fournines.on_node.glusterfs import images_bricks
+from fournines.on_node.lib.openstack_rest import Refusal
+from fournines.on_node.openstack import host_records
 
 
 def gluster_with(monkeypatch: pytest.MonkeyPatch, bricks: str, peers: tuple[str, ...] = ()) -> list[str]:

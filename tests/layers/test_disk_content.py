@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from fournines.layers.node import disk_content
-from fournines.layers.node.disk_content import BLOCK, EDGE
+from fournines.on_node.lib import disk_content
+from fournines.on_node.lib.disk_content import BLOCK, EDGE
 
 
 @pytest.mark.parametrize("size", [BLOCK, EDGE, 3 * EDGE, 400 << 20, (400 << 20) + BLOCK])

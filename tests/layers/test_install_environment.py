@@ -6,7 +6,7 @@ import hashlib
 
 import pytest
 
-from fournines.layers.node import install_environment as script
+from fournines.on_node.openstack import install_environment as script
 
 
 def test_a_wheel_that_changed_on_its_way_is_refused(tmp_path):

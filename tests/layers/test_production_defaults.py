@@ -11,6 +11,7 @@ from xml.etree import ElementTree
 
 import pytest
 
+from fournines.blueprint.scripts import script
 from fournines.blueprint.snapshot import Snapshot, Unreadable
 from fournines.cluster.rules import advice
 from fournines.engine import graph
@@ -20,7 +21,6 @@ from fournines.errors import ClusterFileError
 from fournines.formats import ini
 from fournines.layers.common.config import replaced_options
 from fournines.layers.common.retired_units import parse_running
-from fournines.layers.common.shipped_library import script
 from fournines.layers.host import disks
 from fournines.layers.openstack.housekeeping import purge
 from fournines.layers.openstack.services.neutron import name_servers

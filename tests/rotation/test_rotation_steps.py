@@ -15,11 +15,11 @@ from fournines.blueprint.snapshot import Absent, Snapshot
 from fournines.engine.compile import exchange
 from fournines.layers import LAYERS
 from fournines.layers.common.layer import Site
-from fournines.layers.mariadb.node import sql_accounts
 from fournines.layers.pacemaker import authkey
 from fournines.layers.rabbitmq import account_steps
 from fournines.layers.rabbitmq.accounts import site_definitions
 from fournines.layers.rabbitmq.health import BROKER, Broker
+from fournines.on_node.mariadb import sql_accounts
 from fournines.operations.context import _placeholder
 
 

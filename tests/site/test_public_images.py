@@ -14,8 +14,8 @@ import pytest
 
 from fournines.blueprint.requests import SendFile
 from fournines.engine import execute_step
-from fournines.layers.node.openstack_rest import Refusal
-from fournines.layers.openstack.node import public_image
+from fournines.on_node.lib.openstack_rest import Refusal
+from fournines.on_node.openstack import public_image
 
 DISK = b"boot" * (5 << 18)
 CHECKSUM = f"sha256:{hashlib.sha256(DISK).hexdigest()}"

@@ -8,7 +8,7 @@ from contextlib import nullcontext
 
 import pytest
 
-from fournines.transport.agent import Refusal, commands, packages
+from fournines.on_node.agent import Refusal, commands, packages
 
 pytestmark = pytest.mark.tool("apt-get", "apt")
 

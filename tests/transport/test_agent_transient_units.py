@@ -25,7 +25,7 @@ for word; do case $word in --property=EnvironmentFile=*) cat "${{word#*=*=}}" > 
 """
 AGENT = """\
 import sys
-from fournines.transport.agent import commands, conversation
+from fournines.on_node.agent import commands, conversation
 sys.stdin.buffer.read(int(sys.stdin.buffer.readline()))   # the same, as it is sent
 commands.PATH = "{0}:" + commands.PATH
 conversation.main()

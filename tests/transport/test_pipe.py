@@ -15,7 +15,7 @@ from hypothesis import strategies as st
 
 from fournines.blueprint.requests import Failed, JsonValue, Reply, Run, WriteFile
 from fournines.errors import Unreachable
-from fournines.transport.agent import MAX_FRAME
+from fournines.on_node.agent import MAX_FRAME
 from fournines.transport.pipe import PipeNode, pack, send_program, unpack
 from fournines.transport.transport import CommandTransport
 
@@ -251,7 +251,7 @@ async def test_an_agent_killed_while_writing_leaves_the_old_file(node: PipeNode,
 
 async def test_garbage_instead_of_a_reply(tmp_path: Path) -> None:
     babble = tmp_path / "babble.py"
-    babble.write_text("import sys\nfrom fournines.transport.agent import READY\n"
+    babble.write_text("import sys\nfrom fournines.on_node.agent import READY\n"
                       "sys.stdout.buffer.write(READY + b'\\x00\\x00\\x00\\x02[]')\n"
                       "sys.stdout.buffer.flush()\nsys.stdin.buffer.read()\n")
     node = PipeNode(CommandTransport("ctl1", ("sh", "-c", f"exec {sys.executable} {babble}", "sh")))

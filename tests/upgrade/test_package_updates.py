@@ -9,8 +9,8 @@ import subprocess
 import pytest
 
 from fournines.layers.host import unattended, updates
-from fournines.layers.host.node import package_updates
 from fournines.layers.host.updates import Update
+from fournines.on_node.host import package_updates
 
 SIMULATION = """Reading package lists...
 The following NEW packages will be installed:

@@ -7,7 +7,7 @@ A test that takes the fixture ``sandbox`` runs once for each release that has a 
         sandbox.insert("cinder.services", host="ctl1", deleted=0)
         assert sandbox.sql("SELECT host FROM cinder.services") == [("ctl1",)]
         sandbox.run("cinder-manage", "db", "version", user="cinder")
-        sandbox.python("from fournines.layers.openstack.node import cinder_work; cinder_work.Cinder()")
+        sandbox.python("from fournines.on_node.openstack import cinder_work; cinder_work.Cinder()")
 
 * ``python`` runs the release's Python, and ``run`` any program, such as ``nova-manage`` or ``mariadb``. Our
   source is in /source/fournines. The system's /usr/bin/python3 has PyMySQL, as on a controller.

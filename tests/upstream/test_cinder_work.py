@@ -9,15 +9,15 @@ from textwrap import dedent
 
 import pytest
 
-from fournines.layers.openstack.node import daemon_jobs
+from fournines.on_node.openstack import daemon_jobs
 
-COVERS = ("layers/openstack/node/cinder_work.py", "layers/openstack/node/cinder_manager.py",
-          "layers/openstack/node/daemon_jobs.py")
+COVERS = ("on_node/openstack/cinder_work.py", "on_node/openstack/cinder_manager.py",
+          "on_node/openstack/daemon_jobs.py")
 _PREAMBLE = """
 import eventlet
 eventlet.monkey_patch()
 import time
-from fournines.layers.openstack.node import cinder_work
+from fournines.on_node.openstack import cinder_work
 
 def register_services():
     import pymysql
@@ -43,7 +43,7 @@ def serve(topic, server, endpoint):
 
 def start_volume_daemon(service_id):
     from cinder import coordination, service
-    from fournines.layers.openstack.node.cinder_manager import VolumeManager
+    from fournines.on_node.openstack.cinder_manager import VolumeManager
     coordination.cfg.CONF.set_override("backend_url", "file:///tmp", "coordination")
     coordination.COORDINATOR.start()
     manager = VolumeManager(volume_driver="cinder.tests.fake_driver.FakeLoggingVolumeDriver",
@@ -171,7 +171,7 @@ def test_a_report_tells_a_daemon_with_a_job_from_an_idle_one(sandbox):
         from oslo_config.cfg import CONF
         from oslo_reports import guru_meditation_report, opts
         from cinder import version
-        from fournines.layers.openstack.node import daemon_jobs
+        from fournines.on_node.openstack import daemon_jobs
 
         def ask():
             print(repr(daemon_jobs.why_not_idle(pathlib.Path(f"/proc/{os.getpid()}"), folder)), flush=True)

@@ -22,12 +22,12 @@ ANYWHERE = {"imports upstream's code": rf"(?m)^\s*(?:from|import) {_PACKAGES}[. 
 ON_NODES = {"has a client of the services' databases": r"import pymysql",
             "runs upstream's commands": r"-manage\""}
 # Zed has no lock, and the database layer's scripts read only MariaDB's own tables.
-EXEMPT = ("layers/zed/", "layers/mariadb/")
+EXEMPT = ("on_node/zed/", "on_node/mariadb/", "layers/mariadb/")
 
 
 def dependency_of(name: str, text: str) -> str:
     """What a source file does that needs a test here, or an empty string."""
-    patterns = {**ANYWHERE, **(ON_NODES if "/node/" in name else {})}
+    patterns = {**ANYWHERE, **(ON_NODES if name.startswith("on_node/") else {})}
     return next((reason for reason, pattern in patterns.items() if re.search(pattern, text)), "")
 
 
@@ -61,4 +61,4 @@ def test_every_listed_file_exists() -> None:
     ('run(["glance-manage", "db"])', True), ("from fournines.layers.openstack.services import nova\n", False),
     ('"""Rows from nova.conf."""', False)])
 def test_a_new_dependency_is_noticed(text: str, is_found: bool) -> None:
-    assert bool(dependency_of("layers/openstack/node/new.py", text)) == is_found
+    assert bool(dependency_of("on_node/openstack/new.py", text)) == is_found

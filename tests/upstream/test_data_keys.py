@@ -18,7 +18,7 @@ from fournines.layers.openstack.services import barbican, keystone
 from fournines.operations.context import Opened, _placeholder
 from upstream.sandbox import PASSWORD, Sandbox
 
-COVERS = ("layers/openstack/node/encrypted_rows.py", "layers/openstack/data_keys.py")
+COVERS = ("on_node/openstack/encrypted_rows.py", "layers/openstack/data_keys.py")
 
 # Each program stores a value if it is given one, and otherwise prints what is stored.
 KEYSTONE_PROGRAM = """

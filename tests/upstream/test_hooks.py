@@ -16,11 +16,11 @@ from fournines.layers.swift.artifacts import RINGS_SCRIPT
 from fournines.operations.context import Opened
 from upstream.sandbox import Sandbox
 
-COVERS = ("layers/openstack/node/aodh_ownership.py", "layers/openstack/node/heat_ec2token.py",
-          "layers/openstack/node/alarm_guard.py", "layers/openstack/node/glance_locations.py",
-          "layers/openstack/node/gnocchi_read_only.py",
-          "layers/openstack/node/masakari_evacuate.py", "layers/openstack/node/polling_guard",
-          "layers/swift/node/swift_default_quota.py", "layers/swift/node/swift_rings.py")
+COVERS = ("on_node/openstack/aodh_ownership.py", "on_node/openstack/heat_ec2token.py",
+          "on_node/openstack/alarm_guard.py", "on_node/openstack/glance_locations.py",
+          "on_node/openstack/gnocchi_read_only.py",
+          "on_node/openstack/masakari_evacuate.py", "on_node/openstack/polling_guard",
+          "on_node/swift/swift_default_quota.py", "on_node/swift/swift_rings.py")
 # Nothing listens there.
 KEYSTONE = """
 [keystone_authtoken]

@@ -7,8 +7,8 @@ import pytest
 from fournines.distros import Patch
 from fournines.layers.openstack.services import designate
 
-COVERS = ("layers/nova_compute/node/nova_compute.py", "layers/openstack/node/ceilometer_polling.py",
-          "layers/openstack/node/octavia_providers.py", "layers/openstack/node/designate_central.py")
+COVERS = ("on_node/nova_compute/nova_compute.py", "on_node/openstack/ceilometer_polling.py",
+          "on_node/openstack/octavia_providers.py", "on_node/openstack/designate_central.py")
 NOVA = """
 import os, threading
 os.environ["OS_NOVA_DISABLE_EVENTLET_PATCHING"] = "false"
@@ -76,16 +76,16 @@ print(*driver_factory.get_providers() or ["dropped"])
 
 
 @pytest.mark.parametrize(("patch", "program", "ours", "stock", "fault"), [
-    (Patch.NOVA_COMPUTE, NOVA, "nova_compute.node.nova_compute", "nova.cmd.compute", "waits"),
-    (Patch.CEILOMETER, CEILOMETER, "openstack.node.ceilometer_polling", "ceilometer", "ServiceDisabledException"),
-    (Patch.OCTAVIA, OCTAVIA, "openstack.node.octavia_providers", "octavia", "dropped"),
+    (Patch.NOVA_COMPUTE, NOVA, "nova_compute.nova_compute", "nova.cmd.compute", "waits"),
+    (Patch.CEILOMETER, CEILOMETER, "openstack.ceilometer_polling", "ceilometer", "ServiceDisabledException"),
+    (Patch.OCTAVIA, OCTAVIA, "openstack.octavia_providers", "octavia", "dropped"),
 ], ids=["nova", "ceilometer", "octavia"])
 def test_a_patch_removes_its_fault(sandbox, patch, program, ours, stock, fault):
     if patch not in sandbox.release.patches:
         pytest.skip("this release runs the stock program")
     sandbox.write("/tmp/ceilometer.conf", CREDENTIALS)
     outcomes = [sandbox.python(program.format(module=module)).split()[-1]
-                for module in (stock, f"fournines.layers.{ours}")]
+                for module in (stock, f"fournines.on_node.{ours}")]
     assert outcomes == [fault, "works"]
 
 
@@ -119,4 +119,4 @@ def test_the_process_of_designate_that_takes_requests_has_the_locks(sandbox, eve
     paths = [file.path for file in everything.blueprint_with_placeholders().files["ctl1"]]
     is_patched = "/usr/lib/fournines/bin/designate-central" in paths
     assert outcome("designate.cmd.central") == ("another process" if is_patched else "works")
-    assert outcome("fournines.layers.openstack.node.designate_central") == "works"
+    assert outcome("fournines.on_node.openstack.designate_central") == "works"

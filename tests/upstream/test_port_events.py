@@ -8,11 +8,11 @@ from collections.abc import Callable
 from contextlib import suppress
 
 from fournines.layers.openstack.services import neutron
-from fournines.layers.ovn.node.repeat_port_events import LAST_POLL, POLL_S
+from fournines.on_node.ovn.repeat_port_events import LAST_POLL, POLL_S
 from lab.conftest import eventually
 from upstream.sandbox import Sandbox
 
-COVERS = ("layers/ovn/node/repeat_port_events.py", "layers/openstack/node/uwsgi_exit.py")
+COVERS = ("on_node/ovn/repeat_port_events.py", "on_node/openstack/uwsgi_exit.py")
 LOG, DEAD_WORKERS = "/tmp/neutron.log", 2000
 SETTINGS = """
 [DEFAULT]
@@ -56,7 +56,7 @@ HTTPServer(("127.0.0.1", 8774), Handler).serve_forever()
 """
 REQUEST = """
 import sys
-from fournines.layers.node.openstack_rest import ask, json
+from fournines.on_node.lib.openstack_rest import ask, json
 path, body = sys.argv[1:]
 headers = {"X-Roles": "admin,service", "X-Project-Id": "p1", "X-User-Id": "u1"}
 print(json.dumps(ask("POST", f"http://127.0.0.1:9696/v2.0/{path}", json.loads(body), headers, 120)[0]))
@@ -64,8 +64,8 @@ print(json.dumps(ask("POST", f"http://127.0.0.1:9696/v2.0/{path}", json.loads(bo
 POLLS = """
 import sys
 from collections import Counter
-from fournines.layers.node.unit_status import UnitStatus
-from fournines.layers.ovn.node import repeat_port_events
+from fournines.on_node.lib.unit_status import UnitStatus
+from fournines.on_node.ovn import repeat_port_events
 polls, status = Counter(), UnitStatus(patience_s=0)
 repeat_port_events.missed_ports(status)   # it raises what poll would only note
 for _ in range(int(sys.argv[1])):
@@ -85,7 +85,7 @@ def start_neutron(sandbox: Sandbox) -> None:
     sandbox.start("python", "-c", NOVA, log="/tmp/nova.log")
     sandbox.start("uwsgi", "--plugins=python3", "--http-socket=127.0.0.1:9696", f"--virtualenv={root}",
                   "--master", "--lazy-apps", "--enable-threads", "--need-app", "--die-on-term",
-                  "--skip-atexit-teardown", "--import=/source/fournines/layers/openstack/node/uwsgi_exit.py",
+                  "--skip-atexit-teardown", "--import=/source/fournines/on_node/openstack/uwsgi_exit.py",
                   "--ini=/tmp/uwsgi.ini", "--pidfile=/tmp/uwsgi.pid", "--wsgi-file=/tmp/application.py",
                   f"--pyargv={' '.join(neutron.ARGUMENTS)}", log=LOG)
     eventually(lambda: "WSGI app 0" in sandbox.path(LOG).read_text(), "Neutron has started", 120)

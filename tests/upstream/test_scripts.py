@@ -7,13 +7,14 @@ import re
 import subprocess
 
 from fournines.layers.openstack.housekeeping import purge
-from fournines.layers.openstack.node import host_records
 from fournines.layers.openstack.services import SERVICES
+from fournines.on_node.openstack import host_records
 from upstream.sandbox import Sandbox
 
-COVERS = ("drills/observe/node_rpc.py", "layers/openstack/node/host_records.py", "layers/openstack/node/api_records.py",
-          "layers/openstack/node/identity_records.py", "layers/openstack/node/purge_deleted_rows",
-          "layers/nova_compute/node/compute_id.py", "layers/node/load_config.py")
+COVERS = ("on_node/drills/node_rpc.py", "on_node/openstack/host_records.py",
+          "on_node/openstack/api_records.py",
+          "on_node/openstack/identity_records.py", "on_node/openstack/purge_deleted_rows",
+          "on_node/nova_compute/compute_id.py", "on_node/openstack/load_config.py")
 LONG_AGO = "2020-01-01"
 FERNET_SETUP = ("keystone-manage", "fernet_setup", "--keystone-user=keystone", "--keystone-group=keystone")
 
@@ -36,7 +37,7 @@ def test_the_schemas_are_found_current_and_keystones_records_are_read(sandbox: S
                  for service in SERVICES if sandbox.path(service.config).exists()
                  for database in service.databases}
 
-    facts = json.loads(script(sandbox, "layers/openstack/node/identity_records.py", "facts", *databases.values()))
+    facts = json.loads(script(sandbox, "on_node/openstack/identity_records.py", "facts", *databases.values()))
 
     schemas = facts.pop("schemas")
     assert schemas.keys() == databases.keys()
@@ -54,7 +55,7 @@ def test_every_services_purge_succeeds_and_removes_old_rows(sandbox: Sandbox) ->
         sandbox.insert("octavia.load_balancer", id=name, provisioning_status=status, updated_at=updated,
                        operating_status="OFFLINE")
         sandbox.insert("octavia.vip", load_balancer_id=name)
-    said = sandbox.run("sh", "/source/fournines/layers/openstack/node/purge_deleted_rows", *purge._SERVICES,
+    said = sandbox.run("sh", "/source/fournines/on_node/openstack/purge_deleted_rows", *purge._SERVICES,
                        env={"KEEP_DAYS": "90"})
     assert [name for name in purge._SERVICES if f"{name}: purged" not in said] == []
     for table in ("nova.instances", "nova.shadow_instances", "cinder.backups"):
@@ -63,7 +64,7 @@ def test_every_services_purge_succeeds_and_removes_old_rows(sandbox: Sandbox) ->
 
 
 DELETE_HOST = """
-from fournines.layers.openstack.node import host_records
+from fournines.on_node.openstack import host_records
 class Listed(host_records.Cloud):
     def ask(self, *request):
         return {"services": [{"binary": "cinder-backup", "host": host} for host in ("ctl1", "ctl3")]}
@@ -85,7 +86,7 @@ def test_nova_itself_judges_the_options_that_an_operator_sets(sandbox: Sandbox) 
     def refusals(options: dict[tuple[str, str], str]) -> list[str]:
         content = "".join(f"[{section}]\n{name} = {value}\n" for (section, name), value in options.items())
         given = {"service": "nova", "path": "/none", "content": content, "options": list(options)}
-        argv = sandbox.command("python", "-Wignore", "/source/fournines/layers/node/load_config.py",
+        argv = sandbox.command("python", "-Wignore", "/source/fournines/on_node/openstack/load_config.py",
                                env={"LOAD_CONFIG": json.dumps(given)})
         done = subprocess.run(argv, capture_output=True, text=True, timeout=300, check=False)
         assert "Traceback" not in done.stderr
@@ -111,7 +112,7 @@ def test_a_reinstalled_compute_gets_its_identity_from_placement(sandbox: Sandbox
     sandbox.write("/tmp/compute.conf", "[DEFAULT]\nhost = cmp1\n[placement]\nauth_type = admin_token\n"
                                        "token = admin\nendpoint = http://127.0.0.1:8778\n"
                                        "connect_retries = 5\n")
-    script(sandbox, "layers/nova_compute/node/compute_id.py", "/tmp/compute.conf", "/tmp/compute_id")
+    script(sandbox, "on_node/nova_compute/compute_id.py", "/tmp/compute.conf", "/tmp/compute_id")
     assert sandbox.path("/tmp/compute_id").read_text() == provider
 
 

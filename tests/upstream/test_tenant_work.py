@@ -8,12 +8,11 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from fournines.blueprint.snapshot import Snapshot
-from fournines.layers.node import heat_stacks
 from fournines.layers.nova_compute.restore.domains import Domain
-from fournines.layers.openstack.node import work_watchdog
 from fournines.layers.openstack.services import chosen
 from fournines.layers.openstack.services.cinder import work as cinder
 from fournines.layers.openstack.tenant_work import facts, idleness, pauses, watchdog
+from fournines.on_node.openstack import heat_stacks, work_watchdog
 from fournines.operations import repair
 from layers.openstack.optional import cloud, content
 from upstream.sandbox import SOCKET
@@ -22,8 +21,8 @@ COVERS = ("layers/openstack/services/cinder/work.py", "layers/openstack/services
           "layers/openstack/services/glance/work.py", "layers/openstack/services/heat/work.py",
           "layers/openstack/services/neutron/work.py", "layers/openstack/services/nova/work.py",
           "layers/openstack/services/octavia/work.py", "layers/openstack/tenant_work/",
-          "layers/openstack/node/work_watchdog.py",
-          "layers/node/heat_stacks.py")
+          "on_node/openstack/work_watchdog.py",
+          "on_node/openstack/heat_stacks.py")
 OLD = datetime.now(UTC).replace(tzinfo=None, microsecond=0) - timedelta(hours=7)
 
 

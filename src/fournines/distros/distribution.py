@@ -12,12 +12,12 @@ Names = tuple[str, ...]
 class Patch(StrEnum):
     """A change that Fournines makes to a program's internals. Each fits only the versions that name it."""
 
-    GLANCE = "glance"       # layers/zed/node/glance_api.py
-    KEYSTONE = "keystone"   # layers/zed/node/keystone_wsgi.py
-    RABBITMQ = "rabbitmq"   # layers/zed/node/rabbitmq_code.erl, _commit.erl and _leaders.erl
-    CEILOMETER = "ceilometer"       # layers/openstack/node/ceilometer_polling.py
-    NOVA_COMPUTE = "nova-compute"   # layers/nova_compute/node/nova_compute.py
-    OCTAVIA = "octavia"             # layers/openstack/node/octavia_providers.py
+    GLANCE = "glance"       # on_node/zed/glance_api.py
+    KEYSTONE = "keystone"   # on_node/zed/keystone_wsgi.py
+    RABBITMQ = "rabbitmq"   # on_node/zed/rabbitmq_code.erl, _commit.erl and _leaders.erl
+    CEILOMETER = "ceilometer"       # on_node/openstack/ceilometer_polling.py
+    NOVA_COMPUTE = "nova-compute"   # on_node/nova_compute/nova_compute.py
+    OCTAVIA = "octavia"             # on_node/openstack/octavia_providers.py
 
 
 @dataclass(frozen=True, slots=True)

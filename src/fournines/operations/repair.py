@@ -21,7 +21,6 @@ from fournines.blueprint.steps import On, Step
 from fournines.cluster.topology import COMPUTE
 from fournines.errors import Refused
 from fournines.layers.common.layer import Site
-from fournines.layers.node import rbd_watchers
 from fournines.layers.nova_compute.restore import domains
 from fournines.layers.openstack.services.nova.work import COMPUTE_DAEMON
 from fournines.layers.openstack.tenant_work import facts, idleness, watchdog
@@ -33,6 +32,7 @@ from fournines.layers.openstack.tenant_work.description import (
     unchanged_for,
 )
 from fournines.layers.openstack.tenant_work.idleness import Suspects
+from fournines.on_node.ceph import rbd_watchers
 from fournines.operations.operation import Context, Operation, Stage, Steps
 
 NOT_CONFIRMED = "the plan did not show this repair; run the command again"

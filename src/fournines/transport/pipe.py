@@ -13,11 +13,11 @@ import json
 import struct
 from collections.abc import Sequence
 
+from fournines.blueprint import scripts
 from fournines.blueprint.requests import NODE_PYTHON, Failed, JsonValue, Reply, Request
 from fournines.errors import Unreachable
-from fournines.transport.agent import MAX_FRAME, READY
+from fournines.on_node.agent import MAX_FRAME, READY
 from fournines.transport.channel import Channel, Reader, Transport
-from fournines.transport.program import program
 
 # The program comes through stdin and stdin stays open for it.
 _BOOTSTRAP = ("import sys;s=sys.stdin.buffer;"
@@ -246,7 +246,7 @@ class PipeNode:
             return self._session
 
     async def _connect(self) -> _Session:
-        source = program("fournines.transport.agent", "conversation")
+        source = scripts.source("agent", "conversation.py").encode()
         return _Session(self.name, await send_program(self._transport, source, READY))
 
     async def _drop(self) -> None:

@@ -18,7 +18,7 @@ from fournines.drills.checkers.owners import Sample
 from fournines.drills.faults.effects import Observation
 from fournines.drills.model.operation import History, Operation
 from fournines.drills.model.settings import SQL_NEW, SQL_REGISTER
-from fournines.drills.observe.node_sampler import BROKERS, COROSYNC
+from fournines.on_node.drills.node_sampler import BROKERS, COROSYNC
 
 NODES = ("ctl1", "ctl2")
 

@@ -5,7 +5,7 @@ from dataclasses import replace
 from fournines.drills.checkers.majorities import View, one_majority
 from fournines.drills.checkers.owners import one_answers
 from fournines.drills.model.operation import Operation, Outcome
-from fournines.drills.observe.node_sampler import DATABASE
+from fournines.on_node.drills.node_sampler import DATABASE
 
 ASKED = [Operation("ARP", "who has", number, str(number), float(number), float(number), number + 0.15,
                    Outcome.OK, result="02:00:00:00:00:01") for number in range(4)]

@@ -12,7 +12,7 @@ from fournines.cluster.certificates import made_for
 from fournines.drills.faults import node_requests
 from fournines.drills.faults.injection import Intervention
 from fournines.drills.model.drill import Act
-from fournines.layers.pacemaker.node import import_certificates
+from fournines.on_node.pacemaker import import_certificates
 
 pytestmark = pytest.mark.tool("certutil", "libnss3-tools")
 NAMES = {"arbitrator": ("QNetd Cert", "V"), "member": ("Cluster Cert", "C")}   # of a TLS server, of a client

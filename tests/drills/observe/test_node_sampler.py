@@ -15,10 +15,10 @@ import pytest
 
 from drills.made_up import VIP, Namespace
 from fournines.drills.model import groups as group_names
-from fournines.drills.observe import node_sampler
 from fournines.drills.observe.environment import mounts_of, resources_of
 from fournines.drills.observe.quorum_groups import majorities_of
 from fournines.drills.observe.sampling import Session
+from fournines.on_node.drills import node_sampler
 from fournines.operations.context import open_cluster
 
 

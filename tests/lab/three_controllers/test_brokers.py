@@ -14,7 +14,7 @@ from fournines.blueprint.requests import Failed
 from fournines.drills.faults import memory_limit
 from fournines.layers.rabbitmq import health
 from fournines.layers.rabbitmq.artifacts import BROKER_UNIT, WATCHDOG_UNIT, query_address
-from fournines.layers.rabbitmq.node import broker_guard
+from fournines.on_node.rabbitmq import broker_guard
 from fournines.operations.context import open_cluster
 from fournines.transport.pipe import PipeNode
 from fournines.transport.transport import CommandTransport

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from fournines.layers.mariadb.node.galera_start import ZERO_UUID
+from fournines.on_node.mariadb.galera_start import ZERO_UUID
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane
 from lab.three_controllers import NODES

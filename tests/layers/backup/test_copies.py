@@ -20,9 +20,8 @@ import pytest
 from cli.test_apply import run
 from fournines.blueprint.snapshot import Snapshot
 from fournines.layers.backup import copies, schedule
-from fournines.layers.backup.node import scheduled_backup
-from fournines.layers.common.shipped_library import PLACE
-from fournines.layers.node.archive_directory import Failed
+from fournines.on_node.backup import scheduled_backup
+from fournines.on_node.backup.archive_directory import Failed
 from fournines.operations.backup.streams import Streams
 from fournines.operations.context import Opened, load
 from fournines.transport.transport import CommandTransport
@@ -55,7 +54,7 @@ class Nodes:
         return Path(f"{self.root}/{node}{path}")
 
     def local(self, node: str, text: str) -> str:
-        for path in (copies.FOLDER, "/var/backups", copies.SCRIPT, PLACE, schedule.LAST_SUCCESS,
+        for path in (copies.FOLDER, "/var/backups", copies.SCRIPT, schedule.LAST_SUCCESS,
                      schedule.SIGNING_KEY):
             text = text.replace(path, str(self.at(node, path)))
         for old, new in (("192.168.52.", "127.0.0."), (f":{copies.PORT}\n", f":{self.port}\n"),
@@ -88,7 +87,7 @@ def nodes(tmp_path: Path, tool: str) -> Iterator[Nodes]:
     with socket.create_server(("127.0.0.21", 0)) as free:
         nodes = Nodes(tmp_path, free.getsockname()[1])
     for node, files in opened.blueprint(opened.store()).files.items():
-        for item in (each for each in files if "backup" in each.path or each.path.startswith(PLACE)):
+        for item in (each for each in files if "backup" in each.path):
             nodes.at(node, item.path).parent.mkdir(parents=True, exist_ok=True)
             nodes.at(node, item.path).write_text(nodes.local(node, item.content.decode()))
             nodes.at(node, item.path).chmod(item.mode)

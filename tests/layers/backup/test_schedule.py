@@ -18,8 +18,8 @@ from fournines.blueprint.steps import On
 from fournines.errors import ClusterFileError
 from fournines.findings import Severity
 from fournines.layers.backup import copies, schedule
-from fournines.layers.backup.node import scheduled_backup
 from fournines.layers.backup.spec import BackupSpec
+from fournines.on_node.backup import scheduled_backup
 from fournines.operations import checking
 from fournines.operations.backup import restoring
 from fournines.operations.backup.archive import read_archive

@@ -6,8 +6,8 @@ import os
 
 import pytest
 
-from fournines.layers.ceph.node import ceph_query, ceph_setup
-from fournines.layers.node.disk_content import Refused
+from fournines.on_node.ceph import ceph_query, ceph_setup
+from fournines.on_node.lib.disk_content import Refused
 
 SIZE = 2 << 30
 

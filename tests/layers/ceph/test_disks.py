@@ -16,9 +16,8 @@ from fournines.blueprint.snapshot import Snapshot
 from fournines.engine import graph
 from fournines.errors import Refused
 from fournines.layers.ceph import backup, health, procedures
-from fournines.layers.ceph.node import ceph_rebuild, ceph_setup, wipe_disk
-from fournines.layers.node import db_volumes, osd_volumes
-from fournines.layers.node.osd_volumes import Osd
+from fournines.on_node.ceph import ceph_rebuild, ceph_setup, db_volumes, osd_volumes, wipe_disk
+from fournines.on_node.ceph.osd_volumes import Osd
 from fournines.operations import ceph as operations
 from fournines.operations import staging
 from fournines.operations.context import ignore

@@ -17,7 +17,7 @@ from fournines.distros import ceph as release
 from fournines.engine.steps.decide import DecisionKind, decide_for, precondition_holds
 from fournines.layers.ceph import health, keys, trees
 from fournines.layers.ceph.existing_data import DATA, CephData
-from fournines.layers.ceph.node import ceph_query
+from fournines.on_node.ceph import ceph_query
 from fournines.operations.operation import Context, Local
 from fournines.operations.staging import work_of
 from fournines.operations.upgrading import ceph_upgrade

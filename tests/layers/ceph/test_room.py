@@ -8,7 +8,7 @@ import pytest
 
 from fournines.blueprint.snapshot import Snapshot
 from fournines.layers.ceph import health, room
-from fournines.layers.ceph.node import host_weight
+from fournines.on_node.ceph import host_weight
 
 
 def usage(used: int, **sizes: int) -> Snapshot:

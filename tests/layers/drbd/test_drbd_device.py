@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from fournines.layers.drbd.node import drbd_device
-from fournines.layers.node.disk_content import Refused
+from fournines.on_node.drbd import drbd_device
+from fournines.on_node.lib.disk_content import Refused
 
 PROC = """version: 8.4.11 (api:1/proto:86-101)
 srcversion: 059B1B470318F053F5077D5

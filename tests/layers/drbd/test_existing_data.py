@@ -10,7 +10,7 @@ from fournines.blueprint.snapshot import Snapshot
 from fournines.blueprint.volumes import DEVICES, MirroredVolume
 from fournines.layers.drbd import health, procedures
 from fournines.layers.drbd.existing_data import NothingOverwritten, objection
-from fournines.layers.drbd.node import drbd_device
+from fournines.on_node.drbd import drbd_device
 
 VOLUME = MirroredVolume("mysql", 0, 7700, "/dev/data/mysql", "/var/lib/mysql")
 NODES = ("node1", "node2")

@@ -9,8 +9,8 @@ from xml.etree.ElementTree import Element
 
 import pytest
 
-from fournines.layers.drbd.node import fence_peer
-from fournines.layers.drbd.node.fence_peer import BARRED, FENCED, TOO_OLD, UNKNOWN, World
+from fournines.on_node.drbd import fence_peer
+from fournines.on_node.drbd.fence_peer import BARRED, FENCED, TOO_OLD, UNKNOWN, World
 
 T = TypeVar("T")
 # As Pacemaker 2.1.5 writes it: the survivor; fenced and off; Corosync is back and Pacemaker is not.

@@ -22,9 +22,9 @@ from fournines.formats import drbd
 from fournines.layers.common.layer import Site
 from fournines.layers.drbd import LAYER, artifacts, departure, health, procedures
 from fournines.layers.drbd.invariants import invariants
-from fournines.layers.drbd.node import fence_peer
 from fournines.layers.drbd.spec import StorageSpec
 from fournines.layers.pacemaker.answers import parse_placements
+from fournines.on_node.drbd import fence_peer
 
 MYSQL = MirroredVolume("mysql", 0, 7700, "/dev/data/mysql", "/var/lib/mysql")
 RABBITMQ = MirroredVolume("rabbitmq", 1, 7701, "/dev/data/rabbitmq", "/var/lib/rabbitmq")

@@ -7,7 +7,7 @@ import shutil
 import subprocess
 from pathlib import Path
 
-from fournines.layers.glusterfs.node.copy_guard import BRICK, has_died, missing_pid_file
+from fournines.on_node.glusterfs.copy_guard import BRICK, has_died, missing_pid_file
 
 
 def noted(path: Path, number: object, at_s: int) -> Path:

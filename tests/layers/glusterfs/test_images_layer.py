@@ -17,8 +17,8 @@ from fournines.formats import systemd
 from fournines.layers import SPECS
 from fournines.layers.common.layer import Site
 from fournines.layers.glusterfs import LAYER, artifacts, glusterd_rpc, health, procedures
-from fournines.layers.glusterfs.node.images_volume import connected, in_reach, is_mounted, pending, stored
 from fournines.layers.glusterfs.spec import ImagesSpec
+from fournines.on_node.glusterfs.images_volume import connected, in_reach, is_mounted, pending, stored
 
 EXAMPLES = Path(__file__).parents[3] / "examples"
 NODES = ("ctl1", "ctl2", "ctl3")

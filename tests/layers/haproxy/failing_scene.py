@@ -74,7 +74,7 @@ def attack(over: threading.Event) -> None:
 @contextmanager
 def agent_check(folder: Path) -> Iterator[subprocess.Popen[bytes]]:
     """One node's synthetic checks, as systemd starts them."""
-    program = subprocess.Popen([sys.executable, "-m", "fournines.layers.openstack.node.errands"],
+    program = subprocess.Popen([sys.executable, "-m", "fournines.on_node.openstack.errands"],
                                stdout=subprocess.DEVNULL,
                                env={**os.environ, "CREDENTIALS_DIRECTORY": str(folder)})
     try:

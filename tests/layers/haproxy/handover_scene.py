@@ -18,7 +18,7 @@ from pathlib import Path
 
 from stage import Player, listen
 
-from fournines.layers.haproxy.node import handover
+from fournines.on_node.haproxy import handover
 
 MEMBERS, VIP, OUTSIDE = ("127.42.0.11", "127.42.0.12", "127.42.0.13"), "127.42.0.101", "127.42.0.200"
 CLIENTS, TRANSACTION_S = 4, 0.2

@@ -13,9 +13,9 @@ from typing import Any
 
 import pytest
 
-from fournines.layers.haproxy import haproxy_config
+from fournines.blueprint.scripts import FOLDER
 
-SCRIPTS = Path(haproxy_config.__file__).with_name("node")
+SCRIPTS = FOLDER / "haproxy"
 needed = pytest.mark.skipif(not shutil.which("haproxy") or os.getuid() != 0,
                             reason="needs haproxy, and root for a network namespace")
 

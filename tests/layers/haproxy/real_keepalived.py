@@ -13,11 +13,12 @@ from contextlib import ExitStack, suppress
 from itertools import accumulate
 from pathlib import Path
 
+from fournines.blueprint.scripts import FOLDER
 from fournines.cluster.topology import Node
 from fournines.layers.common.layer import Site
 from fournines.layers.haproxy import artifacts, keepalived_config, vrrp_quorum
 
-SCRIPTS = Path(vrrp_quorum.__file__).with_name("node")
+SCRIPTS = FOLDER / "haproxy"
 TIMEOUT_S = 30
 
 

@@ -14,7 +14,7 @@ import real_haproxy
 from fournines.blueprint.snapshot import Snapshot
 from fournines.layers.common.layer import Site
 from fournines.layers.haproxy import artifacts, health, maintenance
-from fournines.layers.haproxy.node import handover
+from fournines.on_node.haproxy import handover
 
 SCENE = Path(__file__).with_name("handover_scene.py")
 SOCKETS = """\

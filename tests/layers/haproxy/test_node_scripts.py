@@ -6,17 +6,17 @@ import shutil
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
-from importlib.resources import files
 from pathlib import Path
 
 import pytest
 import real_haproxy
 
+from fournines.blueprint.scripts import FOLDER
 from fournines.layers.common.layer import Site
 from fournines.layers.haproxy import artifacts
 
 SETTLED_S = 5   # all servers start as up, and need two failed checks
-NODE = Path(str(files("fournines.layers.haproxy"))) / "node"
+NODE = FOLDER / "haproxy"
 SERVER = """
 import socket, sys, time
 listener = socket.create_server(("127.0.0.1", 8404))

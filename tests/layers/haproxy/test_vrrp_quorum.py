@@ -8,7 +8,7 @@ import pytest
 
 from fournines.layers.common.layer import Site
 from fournines.layers.haproxy import LAYER, artifacts, vrrp_quorum
-from fournines.layers.haproxy.node.vip_witness import Stance, advert_of, report_of
+from fournines.on_node.haproxy.vip_witness import Stance, advert_of, report_of
 
 
 def stance_beside(peers: str) -> Stance:

@@ -16,9 +16,9 @@ import pytest
 from drills.servers import RABBITMQ, listens, rabbitmq, until
 from fournines.blueprint.snapshot import Snapshot
 from fournines.layers.host import daemons
-from fournines.layers.node import unit_status
-from fournines.layers.node.unit_status import UnitStatus
-from fournines.layers.rabbitmq.node import broker_guard
+from fournines.on_node.lib import unit_status
+from fournines.on_node.lib.unit_status import UnitStatus
+from fournines.on_node.rabbitmq import broker_guard
 from loopback import free_port
 
 

@@ -11,8 +11,8 @@ from fournines.blueprint.snapshot import Snapshot
 from fournines.formats import ini
 from fournines.layers.common.layer import Site
 from fournines.layers.mariadb import artifacts, health, procedures
-from fournines.layers.mariadb.node import sql_accounts
-from fournines.layers.mariadb.node.sql_accounts import Account, native_hash, statements, system_statements
+from fournines.on_node.mariadb import sql_accounts
+from fournines.on_node.mariadb.sql_accounts import Account, native_hash, statements, system_statements
 
 
 def test_a_password_is_stored_as_mariadb_stores_it() -> None:

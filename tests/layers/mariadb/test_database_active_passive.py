@@ -29,8 +29,8 @@ from fournines.layers.mariadb import LAYER
 from fournines.layers.mariadb.active_passive import health, procedures
 from fournines.layers.mariadb.artifacts import DATADIR, DROP_IN, server_file
 from fournines.layers.mariadb.health import Accounts
-from fournines.layers.mariadb.node import mysql_data
 from fournines.layers.mariadb.spec import DatabaseSpec
+from fournines.on_node.mariadb import mysql_data
 
 NODES = ("node1", "node2")
 SIDE = Device(METADATA, used=True, filesystem="xfs", connection="Connected", role="Secondary",

@@ -22,10 +22,10 @@ from fournines.engine.steps.service_steps import service_steps
 from fournines.formats import ini, systemd
 from fournines.layers.common.layer import Site
 from fournines.layers.mariadb import LAYER, artifacts, foreign_data, health, procedures
-from fournines.layers.mariadb.node.galera_health import Settings as HealthSettings
-from fournines.layers.mariadb.node.galera_start import ZERO_UUID
-from fournines.layers.mariadb.node.galera_start import Settings as StartSettings
 from fournines.layers.mariadb.spec import DatabaseSpec
+from fournines.on_node.mariadb.galera_health import Settings as HealthSettings
+from fournines.on_node.mariadb.galera_start import ZERO_UUID
+from fournines.on_node.mariadb.galera_start import Settings as StartSettings
 
 MEMBERS = ("ctl1", "ctl2", "ctl3")
 SERVES = health.DatabaseState(serving=True, reason="Synced", primary=True)

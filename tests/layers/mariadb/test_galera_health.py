@@ -12,8 +12,8 @@ from pathlib import Path
 
 import pytest
 
-from fournines.layers.mariadb.node import galera_health
-from fournines.layers.mariadb.node.galera_health import Observation, Observer, Settings, verdict
+from fournines.on_node.mariadb import galera_health
+from fournines.on_node.mariadb.galera_health import Observation, Observer, Settings, verdict
 
 SETTINGS = Settings("ctl1", "127.0.0.1", 0, "/nowhere/mysqld.sock", "fournines-health", poll_s=0.01,
                     stale_after_s=0.2, frozen_s=1.5, serve_as_donor=True)

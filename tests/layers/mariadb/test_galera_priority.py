@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from fournines.layers.mariadb.node.galera_priority import without_priority
+from fournines.on_node.mariadb.galera_priority import without_priority
 
 FILES = ["--wsrep_on=1", "--wsrep_provider_options=pc.recovery=no;gcomm.thread_prio=rr:1;gcache.size=1M"]
 

@@ -10,8 +10,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as some
 
-from fournines.layers.mariadb.node import galera_start
-from fournines.layers.mariadb.node.galera_start import (
+from fournines.on_node.mariadb import galera_start
+from fournines.on_node.mariadb.galera_start import (
     ZERO_UUID,
     Act,
     Member,

@@ -4,13 +4,12 @@ from __future__ import annotations
 
 import shutil
 import subprocess
-from importlib.resources import files
-from pathlib import Path
 
 import pytest
 
 from fournines.blueprint.contribution import Spread
 from fournines.blueprint.predicate import holders
+from fournines.blueprint.scripts import FOLDER
 from fournines.blueprint.snapshot import Absent, Snapshot, Unreadable
 from fournines.cluster.notation import Wrong
 from fournines.formats import systemd
@@ -18,7 +17,7 @@ from fournines.layers.common.layer import Site
 from fournines.layers.memcached import LAYER, artifacts, health
 from fournines.layers.memcached.spec import CacheSpec
 
-STATS = Path(str(files("fournines.layers.memcached"))) / "node" / "cache_stats"
+STATS = FOLDER / "memcached" / "cache_stats"
 # Part of what memcached 1.6.18 answers.
 ANSWER = ("STAT pid 1614\nSTAT uptime 12\nSTAT version 1.6.18\nSTAT max_connections 4096\n"
           "STAT curr_connections 2\nSTAT limit_maxbytes 268435456\nEND\n")

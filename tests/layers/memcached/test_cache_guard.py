@@ -11,8 +11,8 @@ from contextlib import contextmanager, suppress
 
 import pytest
 
-from fournines.layers.memcached.node.cache_guard import Watchdog, ask, poll_and_report
-from fournines.layers.node.unit_status import UnitStatus
+from fournines.on_node.lib.unit_status import UnitStatus
+from fournines.on_node.memcached.cache_guard import Watchdog, ask, poll_and_report
 from lab.conftest import eventually
 
 pytestmark = pytest.mark.skipif(not shutil.which("memcached"), reason="needs memcached")

@@ -17,10 +17,10 @@ from fournines.blueprint.snapshot import Absent, Snapshot
 from fournines.drills.clients.workloads.http import log_in
 from fournines.drills.model.settings import KeystoneSettings
 from fournines.errors import SecretsError
-from fournines.layers.node.openstack_rest import cached_login
 from fournines.layers.openstack import health, procedures
-from fournines.layers.openstack.node import host_records, synthetic_check
 from fournines.layers.openstack.services.keystone import account, records
+from fournines.on_node.lib.openstack_rest import cached_login
+from fournines.on_node.openstack import host_records, synthetic_check
 from fournines.operations.secret_import import keystone_password
 
 from .sites import with_secret

@@ -144,7 +144,7 @@ def test_the_agents_are_shipped_for_the_services_that_run(site: Site) -> None:
     paths = {item.path for item in LAYER.contribute(make_group(("keystone",))).files["ctl1"]}
     agents = {path for path in paths if path.startswith("/usr/lib/ocf/resource.d/")}
     assert agents == {"/usr/lib/ocf/resource.d/openstack/keystone"}
-    assert "/usr/lib/ocf/lib/openstack/fournines/ocf/agents/keystone.py" in paths
+    assert "/usr/lib/ocf/lib/openstack/fournines/on_node/ocf/agents/keystone.py" in paths
     every = {item.path for item in LAYER.contribute(site).files["ctl1"]}
     assert {f"/usr/lib/ocf/resource.d/openstack/{service.agent}" for service in chosen(site.cluster)} <= every
 

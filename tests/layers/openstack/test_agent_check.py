@@ -13,10 +13,10 @@ from pathlib import Path
 import pytest
 
 from fournines.layers.common.layer import Site
-from fournines.layers.node.unit_status import UnitStatus
 from fournines.layers.openstack import agent_check as rendered
-from fournines.layers.openstack.node import errands as check_script
-from fournines.layers.openstack.node.errands import Account, Server, ServiceCheck, Settings, Store
+from fournines.on_node.lib.unit_status import UnitStatus
+from fournines.on_node.openstack import errands as check_script
+from fournines.on_node.openstack.errands import Account, Server, ServiceCheck, Settings, Store
 
 TOKEN = {"token": {"user": {"id": "u1"}, "project": {"id": "p1"}}}
 

@@ -9,8 +9,8 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 
 import pytest
 
-from fournines.layers.openstack.node import aodh_ownership
 from fournines.layers.openstack.services import aodh
+from fournines.on_node.openstack import aodh_ownership
 
 from .optional import cloud, content, options
 

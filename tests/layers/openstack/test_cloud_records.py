@@ -2,7 +2,7 @@
 
 import pytest
 
-from fournines.layers.openstack.node import cloud_records
+from fournines.on_node.openstack import cloud_records
 
 AGENTS = {"agents": {"url": "/v2.0/agents", "key": "agents", "headers": {}, "fields": ["host", "alive"]}}
 

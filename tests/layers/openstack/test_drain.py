@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from fournines.layers.openstack.node import leave
+from fournines.on_node.openstack import leave
 
 
 @pytest.fixture(autouse=True)

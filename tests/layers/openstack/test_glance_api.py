@@ -11,8 +11,8 @@ from pathlib import Path
 
 import pytest
 
-from fournines.layers.zed.node import glance_api
-from fournines.layers.zed.node.glance_api import open_image
+from fournines.on_node.zed import glance_api
+from fournines.on_node.zed.glance_api import open_image
 
 
 @pytest.fixture

@@ -9,11 +9,10 @@ from types import SimpleNamespace
 import pytest
 
 from fournines.errors import ClusterFileError
-from fournines.layers.node import heat_stacks
-from fournines.layers.node.heat_stacks import MISSED, Engines, State, abandoned
-from fournines.layers.openstack.node import heat_ec2token
 from fournines.layers.openstack.services import heat
 from fournines.layers.openstack.services.keystone import records
+from fournines.on_node.openstack import heat_ec2token, heat_stacks
+from fournines.on_node.openstack.heat_stacks import MISSED, Engines, State, abandoned
 
 from .optional import cloud, listener, options
 

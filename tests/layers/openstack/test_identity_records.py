@@ -12,9 +12,9 @@ from urllib.parse import parse_qsl, urlsplit
 
 import pytest
 
-from fournines.layers.node.openstack_rest import cached_login
-from fournines.layers.openstack.node import identity_records
-from fournines.layers.openstack.node.identity_records import Refusal, apply, apply_patiently, assigned, heads
+from fournines.on_node.lib.openstack_rest import cached_login
+from fournines.on_node.openstack import identity_records
+from fournines.on_node.openstack.identity_records import Refusal, apply, apply_patiently, assigned, heads
 
 
 class Keystone(ThreadingHTTPServer):

@@ -12,9 +12,9 @@ from pathlib import Path
 
 import pytest
 
-from fournines.layers import zed
+from fournines.blueprint.scripts import FOLDER
 
-SCRIPT = Path(zed.__file__).parent / "node" / "keystone_wsgi.py"
+SCRIPT = FOLDER / "zed" / "keystone_wsgi.py"
 PACKAGES = {
     "xmlschema.py": """
         built = []

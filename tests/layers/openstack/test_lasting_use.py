@@ -6,8 +6,8 @@ import pytest
 
 from fournines.blueprint.snapshot import Snapshot
 from fournines.engine import graph
-from fournines.layers.openstack.node.api_records import reverse_zone_quota
 from fournines.layers.openstack.services.cinder import user_id
+from fournines.on_node.openstack.api_records import reverse_zone_quota
 
 from .optional import cloud, content, options
 from .test_limits import everything

@@ -10,11 +10,12 @@ from pathlib import Path
 
 import pytest
 
+from fournines.blueprint.scripts import FOLDER
 from fournines.blueprint.snapshot import Snapshot
 from fournines.errors import ClusterFileError
 from fournines.layers.openstack import procedures, settings
 from fournines.layers.openstack.housekeeping import scratch_room
-from fournines.layers.swift.node import swift_default_quota
+from fournines.on_node.swift import swift_default_quota
 from fournines.operations.context import open_cluster
 from fournines.operations.initializing import from_example
 
@@ -83,7 +84,7 @@ def test_copies_go_to_the_file_system_that_the_unit_mounts(limited, unit, config
 def test_scratch_space_is_bounded_and_survives_a_restart(tmp_path, medium):
     if os.geteuid() or not Path("/dev/loop-control").exists():
         pytest.skip("needs root and loop devices")
-    mount = f"sh {Path(settings.__file__).parent / 'node/mount_scratch'} $PWD/space nobody"
+    mount = f"sh {FOLDER / 'openstack/mount_scratch'} $PWD/space nobody"
     steps = (f"{mount} 16M {medium}; head -c 20M /dev/zero >space/copy || echo full; {mount} 16M {medium}; "
              f"ls space/copy; {mount} 32M {medium}; head -c 20M /dev/zero >space/next; stat -c %U space")
     done = subprocess.run(["unshare", "--mount", "sh", "-ec", steps], cwd=tmp_path, capture_output=True,

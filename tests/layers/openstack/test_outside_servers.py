@@ -10,7 +10,7 @@ import pytest
 from fournines.blueprint.snapshot import Snapshot
 from fournines.findings import Severity
 from fournines.layers.openstack.housekeeping.outside_servers import PROBE
-from fournines.layers.openstack.node import outside_servers
+from fournines.on_node.openstack import outside_servers
 
 from .test_limits import everything
 

@@ -17,8 +17,8 @@ from fournines.blueprint.snapshot import Gone, Snapshot
 from fournines.cluster.tls import authority, pem
 from fournines.engine.observe import consulted
 from fournines.layers.openstack import synthetic_requests
-from fournines.layers.openstack.node import synthetic_check
 from fournines.layers.openstack.synthetic_requests import PUBLIC, RESPONSES, VIP, Get, Response, Route
+from fournines.on_node.openstack import synthetic_check
 
 EXAMPLES = Path(__file__).parents[3] / "examples"
 NAME, LOOPBACK = "cloud.invalid", "127.0.0.1"

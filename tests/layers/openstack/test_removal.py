@@ -7,8 +7,8 @@ import pytest
 from fournines.blueprint.snapshot import Snapshot
 from fournines.layers.openstack import health
 from fournines.layers.openstack.lifecycle.removal import Unlisted
-from fournines.layers.openstack.node import unlist_services
 from fournines.layers.openstack.services.keystone import records
+from fournines.on_node.openstack import unlist_services
 
 
 @pytest.mark.parametrize(("regions", "expected"), [

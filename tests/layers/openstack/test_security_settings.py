@@ -9,8 +9,8 @@ from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 import pytest
 
 from fournines.errors import ClusterFileError
-from fournines.layers.openstack.node import errands, synthetic_check
 from fournines.layers.openstack.services import glance
+from fournines.on_node.openstack import errands, synthetic_check
 
 from .optional import cloud, options
 

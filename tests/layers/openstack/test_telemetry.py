@@ -12,9 +12,9 @@ from fournines.engine.environment import install
 from fournines.errors import ClusterFileError
 from fournines.lab.image.recipe import on_demand_packages
 from fournines.layers.nova_compute import telemetry
-from fournines.layers.openstack.node.alarm_guard import is_allowed
 from fournines.layers.openstack.services import aodh, gnocchi
 from fournines.layers.openstack.services.ceilometer import agents as ceilometer_agents
+from fournines.on_node.openstack.alarm_guard import is_allowed
 
 from .optional import cloud, content, options
 

@@ -10,13 +10,13 @@ from types import SimpleNamespace
 import pytest
 
 from fournines.blueprint.snapshot import Unreadable
-from fournines.layers.node import cut_off, rbd_watchers
-from fournines.layers.node.heartbeats import Heartbeats
-from fournines.layers.openstack.node import work_watchdog
 from fournines.layers.openstack.services.cinder import work as cinder
 from fournines.layers.openstack.tenant_work import facts, watchdog
 from fournines.layers.openstack.tenant_work.description import CUT_OFF_S
 from fournines.layers.openstack.tenant_work.pauses import Idle
+from fournines.on_node.ceph import rbd_watchers
+from fournines.on_node.openstack import cut_off, work_watchdog
+from fournines.on_node.openstack.heartbeats import Heartbeats
 
 from .optional import cloud, content
 

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import subprocess
 from contextlib import contextmanager
-from importlib.resources import files
 
-SCRIPT = files("fournines.layers.openstack") / "node" / "while_locked"
+from fournines.blueprint.scripts import FOLDER
+
+SCRIPT = FOLDER / "openstack" / "while_locked"
 # Each prints what happens to it. The holder gets the lock with a line in the FIFO, and loses it at its end.
 HOLDER = 'trap "echo released >&2; exit" TERM; exec 4<"$0"; read -r _ <&4 && echo key; read -r _ <&4'
 DAEMON = 'trap "sleep 0.2; echo finished >&2; exit" TERM; echo started; while :; do sleep 0.05; done'

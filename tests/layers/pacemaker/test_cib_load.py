@@ -9,7 +9,7 @@ import pytest
 
 from fournines.formats import cib
 from fournines.formats.pacemaker import Configuration, Group, Operation, Primitive, Property, Resources
-from fournines.layers.pacemaker.node import cib_load
+from fournines.on_node.pacemaker import cib_load
 
 RESOURCES = Resources(
     primitives=(Primitive("p_a", "systemd:a", {"one": "1", "two": "2"}, (Operation("monitor", 10, 20),)),

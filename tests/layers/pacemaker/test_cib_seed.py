@@ -10,7 +10,7 @@ from xml.etree import ElementTree
 
 import pytest
 
-from fournines.layers.pacemaker.node import cib_seed
+from fournines.on_node.pacemaker import cib_seed
 
 
 @pytest.mark.tool("cibadmin", "pacemaker-cli-utils")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from fournines.layers.pacemaker.node import fence_test
+from fournines.on_node.pacemaker import fence_test
 
 WARNING = "/usr/sbin/fence_x:7: DeprecationWarning: 'pipes' is deprecated"
 

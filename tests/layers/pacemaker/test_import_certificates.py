@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from fournines.cluster.certificates import QuorumCertificates, made_for
-from fournines.layers.pacemaker.node import import_certificates
+from fournines.on_node.pacemaker import import_certificates
 
 pytestmark = pytest.mark.tool("certutil", "libnss3-tools")
 Import = Callable[[str, str], tuple[int, Path]]

@@ -20,8 +20,8 @@ from fournines.formats.pacemaker import Level
 from fournines.layers import SPECS
 from fournines.layers.common.layer import Site
 from fournines.layers.pacemaker import LAYER, answers, artifacts, configuration, fencing, procedures, watchdog
-from fournines.layers.pacemaker.node import cib_load
 from fournines.layers.pacemaker.spec import FencingDevice, MembershipSpec
+from fournines.on_node.pacemaker import cib_load
 
 from .test_arbitrator import EXAMPLE, MEMBERS, site_of
 

@@ -11,12 +11,11 @@ from xml.etree.ElementTree import fromstring
 import pytest
 
 from fournines.layers.common.remote_nodes import REACH
-from fournines.layers.node import node_attributes
 from fournines.layers.pacemaker_remote import artifacts
-from fournines.layers.pacemaker_remote.node import fence_compute_guard as agent
-from fournines.layers.pacemaker_remote.node import remote_bans
 from fournines.layers.pacemaker_remote.spec import InstancesSpec
-from fournines.ocf.agents import compute_reach
+from fournines.on_node.ocf.agents import compute_reach
+from fournines.on_node.pacemaker_remote import fence_compute_guard as agent
+from fournines.on_node.pacemaker_remote import node_attributes, remote_bans
 
 MEMBERS = ("ctl1", "ctl2", "ctl3")
 

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from fournines.layers.pacemaker_remote.node import keep_disks
+from fournines.on_node.pacemaker_remote import keep_disks
 
 EVACUATED, STAYS, FROM_VOLUME = (f"{digit * 8}-aaaa-4bbb-8ccc-{digit * 12}" for digit in "123")
 

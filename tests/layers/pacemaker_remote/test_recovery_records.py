@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from fournines.layers.node.openstack_rest import Refusal
-from fournines.layers.pacemaker_remote.node import recovery_records
+from fournines.on_node.lib.openstack_rest import Refusal
+from fournines.on_node.pacemaker_remote import recovery_records
 
 REASON, FENCED_AT = "evacuated", 1_700_000_000   # 2023-11-14T22:13:20
 

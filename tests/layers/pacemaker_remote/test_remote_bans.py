@@ -6,8 +6,8 @@ from xml.etree.ElementTree import Element, fromstring
 
 import pytest
 
-from fournines.layers.pacemaker.node import cib_load
-from fournines.layers.pacemaker_remote.node import remote_bans
+from fournines.on_node.pacemaker import cib_load
+from fournines.on_node.pacemaker_remote import remote_bans
 
 CIB = """<cib epoch="7" num_updates="3" admin_epoch="0" have-quorum="1" dc-uuid="11"><configuration>
   <resources><primitive id="cmp1" class="ocf" provider="pacemaker" type="remote"/>

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from fournines.layers.rabbitmq.node.broker_guard import (
+from fournines.on_node.rabbitmq.broker_guard import (
     AWAY_S,
     HUNG_S,
     PARTITIONED_S,

@@ -17,8 +17,8 @@ from fournines.layers.common.layer import Site
 from fournines.layers.rabbitmq import LAYER
 from fournines.layers.rabbitmq.active_passive import artifacts
 from fournines.layers.rabbitmq.artifacts import BROKER_DROP_IN, CONFIG, COOKIE, DEFINITIONS, ENVIRONMENT
-from fournines.layers.rabbitmq.node import rabbitmq_code
 from fournines.layers.rabbitmq.spec import MessagingSpec
+from fournines.on_node.rabbitmq import rabbitmq_code
 
 
 @pytest.fixture

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import json
 from dataclasses import replace
-from importlib.resources import files
 
 import pytest
 
 from fournines.blueprint.predicate import holders
+from fournines.blueprint.scripts import FOLDER
 from fournines.blueprint.snapshot import Absent, Snapshot, Unreadable
 from fournines.engine import graph
 from fournines.engine.compile import compile
@@ -60,7 +60,7 @@ def test_other_output_is_unreadable(reply: object) -> None:
 
 def test_the_query_checks_the_boot_state_first() -> None:
     """Reading anything else during the boot deadlocks it permanently."""
-    question = (files("fournines.layers.rabbitmq") / "node" / "status.erl").read_text(encoding="utf-8")
+    question = (FOLDER / "rabbitmq" / "status.erl").read_text(encoding="utf-8")
     code = [line for line in question.splitlines() if not line.startswith("%%")]
     assert code[:2] == ["case rabbit_boot_state:get() of", "    ready ->"]
 

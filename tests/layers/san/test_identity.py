@@ -10,8 +10,8 @@ from fournines.blueprint.volumes import SharedVolume
 from fournines.cluster.notation import Wrong
 from fournines.layers.san.health import Seen
 from fournines.layers.san.identity import expected_uuids, objection
-from fournines.layers.san.node import shared_disk
 from fournines.layers.san.spec import SanSpec
+from fournines.on_node.san import shared_disk
 
 VOLUME = SharedVolume("mysql", "/dev/san/mysql", "/var/lib/mysql")
 XFS = Seen("data: xfs", filesystem="xfs", uuid="a", mounted=False)

@@ -17,11 +17,11 @@ from fournines.cluster.notation import Wrong
 from fournines.cluster.timers import derive
 from fournines.cluster.topology import Cluster, Network, Node, Recovery
 from fournines.layers.common.layer import Site
-from fournines.layers.node.disk_content import Refused
 from fournines.layers.san import LAYER, health, procedures
 from fournines.layers.san.health import Seen
-from fournines.layers.san.node import shared_disk
 from fournines.layers.san.spec import SanSpec
+from fournines.on_node.lib.disk_content import Refused
+from fournines.on_node.san import shared_disk
 
 MYSQL = SharedVolume("mysql", "/dev/san/mysql", "/var/lib/mysql")
 NODES = ("node1", "node2", "node3")

@@ -7,10 +7,10 @@ import zipfile
 
 import pytest
 
-from fournines.layers.node.disk_content import Refused
 from fournines.layers.swift.health import Devices, Rings
-from fournines.layers.swift.node import swift_devices, swift_rings
-from fournines.layers.swift.node.swift_devices import Device
+from fournines.on_node.lib.disk_content import Refused
+from fournines.on_node.swift import swift_devices, swift_rings
+from fournines.on_node.swift.swift_devices import Device
 
 MANIFEST = {"generation": 3, "layout": "abc", "devices": ["a/sdb", "b/sdb"], "zones": {}, "balanced": False,
             "rebalance_after": 0}

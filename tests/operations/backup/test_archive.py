@@ -13,8 +13,8 @@ import pytest
 
 from fournines.cluster.identity import Identity, create_identity
 from fournines.errors import FourninesError, Refused
-from fournines.layers.node import archive_writer
-from fournines.layers.node.archive_writer import ArchiveWriter
+from fournines.on_node.backup import archive_writer
+from fournines.on_node.backup.archive_writer import ArchiveWriter
 from fournines.operations.backup import signing
 from fournines.operations.backup.archive import new_archive, read_archive
 

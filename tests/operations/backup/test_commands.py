@@ -17,9 +17,9 @@ from fournines.blueprint.contribution import Exchange, SecretKind, SecretNeed
 from fournines.blueprint.datasets import Dataset, pipeline
 from fournines.blueprint.requests import Failed, Run
 from fournines.cluster.fernet import FernetKeys
-from fournines.layers.node import archive_writer
-from fournines.layers.node.archive_writer import ArchiveWriter
 from fournines.layers.openstack.data_keys import DATA_KEYS
+from fournines.on_node.backup import archive_writer
+from fournines.on_node.backup.archive_writer import ArchiveWriter
 from fournines.operations.backup.archive import read_archive
 from fournines.operations.backup.progress import RECORD
 from fournines.transport.fake import FakeFile

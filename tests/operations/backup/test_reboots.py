@@ -9,8 +9,8 @@ import pytest
 
 from fournines.blueprint.requests import Reply, Run
 from fournines.errors import FourninesError
-from fournines.layers.node.openstack_rest import Refusal
-from fournines.layers.openstack.node import host_records
+from fournines.on_node.lib.openstack_rest import Refusal
+from fournines.on_node.openstack import host_records
 from fournines.operations.backup import instances
 from fournines.operations.context import open_cluster
 from fournines.operations.operation import Context

@@ -9,7 +9,7 @@ from fournines.cluster.timers.timer import Unit, shown
 
 SERVICE_S = 7.0     # to promote and mount a volume, and start a database or broker on it
 TAKEOVER_S = 2.0    # from the end of fencing until the address responds elsewhere
-DISK_EVERY_S = 1.0  # how often ocf/disk.py writes to a service's disk
+DISK_EVERY_S = 1.0  # how often on_node/ocf/disk.py writes to a service's disk
 PATH_FAILOVER_S = 45.0   # iSCSI needs 10 s to notice a dead path, multipath 5 s, and an array up to 30 s
 SPARE_SHARE = 0.2   # Pacemaker adds this to the devices' timeouts, for the whole fencing operation
 _HANDOVER_S = 3.0   # to kill an agent and begin the next level

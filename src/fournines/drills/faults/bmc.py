@@ -18,7 +18,7 @@ from contextlib import suppress
 from dataclasses import asdict, dataclass, field
 
 from fournines.errors import DrillError
-from fournines.layers.pacemaker.node.fence_test import reason
+from fournines.on_node.pacemaker.fence_test import reason
 
 ACTION_S = 120.0
 POWER_ON_S, RETRY_S = 600.0, 5.0

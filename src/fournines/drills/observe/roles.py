@@ -34,7 +34,7 @@ SINGLETONS: Mapping[Target, tuple[str, ...]] = {
 
 With clustered brokers the target is the queue's leader instead.
 """
-_SHOW_LEADER = (   # a local lookup that takes milliseconds; see messaging/node/status.erl
+_SHOW_LEADER = (   # a local lookup that takes milliseconds; see RabbitMQ's status.erl
     "{{ok, Queue}} = rabbit_amqqueue:lookup(rabbit_misc:r(<<\"{vhost}\">>, queue, <<\"{queue}\">>)),"
     " io:put_chars(atom_to_list(element(2, amqqueue:get_pid(Queue)))).\n")   # erl_call needs the newline
 

@@ -7,12 +7,12 @@ import json
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from dataclasses import asdict, dataclass, field
-from importlib import resources
 
+from fournines.blueprint import scripts
 from fournines.drills.clients.line_service import LineService, Pipe
 from fournines.drills.clients.workloads.workload import Reply
-from fournines.drills.observe.node_rpc import READY
 from fournines.errors import Unreachable
+from fournines.on_node.drills.node_rpc import READY
 from fournines.transport.channel import Channel, Transport
 from fournines.transport.pipe import send_program
 
@@ -62,7 +62,7 @@ class RpcWorkload:
 
     @asynccontextmanager
     async def _started(self) -> AsyncIterator[Pipe]:
-        source = resources.files("fournines.drills.observe").joinpath("node_rpc.py").read_bytes()
+        source = scripts.source("drills", "node_rpc.py").encode()
         try:
             channel = await send_program(self._transport, source, READY)
         except Unreachable as problem:

@@ -10,15 +10,15 @@ import time
 from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
-from importlib import resources
 
+from fournines.blueprint import scripts
 from fournines.drills.checkers.majorities import View
 from fournines.drills.checkers.owners import Sample
 from fournines.drills.clients.history import HistoryWriter
 from fournines.drills.model.groups import DATABASE
-from fournines.drills.observe.node_sampler import READY
 from fournines.drills.observe.quorum_groups import Majorities
 from fournines.errors import Unreachable
+from fournines.on_node.drills.node_sampler import READY
 from fournines.transport.channel import Channel, Transport
 from fournines.transport.pipe import send_program
 
@@ -146,7 +146,7 @@ class Sampling:
         """
         self.sessions[transport.name] = []
         self._heard[transport.name] = asyncio.Event()
-        source = resources.files("fournines.drills.observe").joinpath("node_sampler.py").read_bytes()
+        source = scripts.source("drills", "node_sampler.py").encode()
         while True:
             with contextlib.suppress(Unreachable, OSError, EOFError, ValueError, KeyError):
                 channel = await send_program(transport, source, READY, timeout_s=START_TIMEOUT_S)

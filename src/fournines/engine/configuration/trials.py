@@ -10,12 +10,12 @@ from collections.abc import Iterable, Iterator, Mapping
 
 from fournines.blueprint.predicate import All, Not, Surely
 from fournines.blueprint.requests import Request, Run, WriteFile
+from fournines.blueprint.scripts import source
 from fournines.blueprint.steps import On, Step
 from fournines.cluster.config.values import section_of
 from fournines.cluster.topology import ServiceOption
 from fournines.engine.steps.desired_state import FilesAsDesired, PathState, Phase, UnitIn
 from fournines.layers.common import config
-from fournines.layers.common.shipped_library import library
 from fournines.layers.common.site import Site
 
 _LOADED_S = 900.0
@@ -53,7 +53,7 @@ def _requests(site: Site, service: str, files: Mapping[str, WriteFile]) -> dict[
         arguments = {"service": service, "path": file.path, "content": file.content.decode(),
                      "options": [(section_of(option.section), option.name) for option in options]}
         requests[node] = (Run((site.release.python[0], "-I", "-B", "-Wignore", "-"),
-                              stdin=library("load_config")[-1].content.decode(),
+                              stdin=source("openstack", "load_config.py"),
                               env={"LOAD_CONFIG": json.dumps(arguments)},
                               user=service if file.group == service else "", timeout_s=_LOADED_S),)
     return requests

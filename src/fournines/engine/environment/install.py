@@ -5,11 +5,11 @@ from __future__ import annotations
 import json
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import asdict
-from importlib.resources import files
 
 from fournines.blueprint.contribution import Contribution
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.requests import NODE_PYTHON, Run, SendWheels
+from fournines.blueprint.scripts import source
 from fournines.blueprint.steps import On, Step
 from fournines.distros.environment import INSTALLER, Environment, Wheel
 from fournines.engine.steps.desired_state import FilesAsDesired, PathState
@@ -55,9 +55,8 @@ def requests(environment: Environment, parts: Collection[str], index: str = "") 
              "borrowed": [each for patterns in environment.borrowed.values() for each in patterns],
              "parts": {name: asdict(part) for name, part in environment.parts.items() if name in parts},
              "services": _services(environment, parts)}
-    script = files("fournines.layers.node").joinpath("install_environment.py").read_text(encoding="utf-8")
     return (sending(environment, wheels, index),
-            Run((*NODE_PYTHON, "-", "install", *parts), stdin=script,
+            Run((*NODE_PYTHON, "-", "install", *parts), stdin=source("openstack", "install_environment.py"),
                 env={"FOURNINES_ENVIRONMENT": json.dumps(asked)}, timeout_s=_INSTALL_S))
 
 

@@ -15,6 +15,7 @@ from fournines.blueprint.files import NodeDirectory, NodeFile
 from fournines.blueprint.ports import Port, Source
 from fournines.blueprint.predicate import Fact, OnEvery, Test
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
+from fournines.blueprint.scripts import script
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.steps import Gate, On, Service, Step
 from fournines.blueprint.unit_active import active
@@ -24,7 +25,6 @@ from fournines.layers.backup.spec import BackupSpec
 from fournines.layers.common import second_sshd
 from fournines.layers.common.layer import Site
 from fournines.layers.common.second_sshd import text
-from fournines.layers.common.shipped_library import library, script
 
 UNIT, PORT, USER = "fournines-backup-ssh.service", 8023, "fournines-backup"
 DIRECTORY, SCRIPT = "/var/backups/fournines-copies", "/usr/lib/fournines/receive_backup.py"
@@ -93,7 +93,7 @@ def _holder_files(site: Site, spec: BackupSpec, node: Node, senders: Sequence[st
 
     secret = site.secret(SECRET)
     return (
-        script("backup", SCRIPT), *library("archive_writer", "archive_directory"),
+        script("backup", SCRIPT),
         NodeFile(_HOST_KEY, _key_pair(secret, f"host {node.name}")[0], 0o600, secret=True),
         NodeFile(_AUTHORIZED, text(*map(authorized, senders))),
         NodeFile(_CONFIG, text(

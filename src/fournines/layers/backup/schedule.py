@@ -11,6 +11,7 @@ from fournines.blueprint.files import NodeFile
 from fournines.blueprint.operation import Work
 from fournines.blueprint.predicate import Fact, OnAny, OnEvery, Test
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run, Unit
+from fournines.blueprint.scripts import script
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.steps import Gate, On, Service, Step, start_of
 from fournines.blueprint.unit_active import active
@@ -24,7 +25,6 @@ from fournines.layers.backup.spec import BackupSpec
 from fournines.layers.common.layer import Site
 from fournines.layers.common.leftovers import withdraw
 from fournines.layers.common.retired_units import retire
-from fournines.layers.common.shipped_library import library, script
 
 UNIT, TIMER = "fournines-backup.service", "fournines-backup.timer"
 SCRIPT, SETTINGS = "/usr/lib/fournines/scheduled_backup.py", "/etc/fournines/backup.json"
@@ -134,7 +134,7 @@ def contribute(site: Site) -> Contribution:
             raise ClusterFileError([Finding(Severity.ERROR, f"{name} does not have {lacking[0]}",
                                             "name one of the first controllers",
                                             where="layers.backup.nodes")])
-    shared = (script("backup", SCRIPT), *library("archive_writer", "archive_directory", "data_command"),
+    shared = (script("backup", SCRIPT),
               *_units(spec))
     has_one = OnAny(nodes, Fact(LAST, "at_s", Test.NE, None))
     remedy = f"read journalctl -u {UNIT} on a controller, then run systemctl start {UNIT} there"

@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from dataclasses import asdict
 
 from fournines.blueprint.files import NodeDirectory, NodeFile
+from fournines.blueprint.scripts import script
 from fournines.cluster.timers.ceph import detection
 from fournines.cluster.topology import Cluster, Node
 from fournines.formats import systemd
@@ -14,7 +15,6 @@ from fournines.formats.document import Scalar, notice, text_of, writable
 from fournines.layers.ceph import trees, users
 from fournines.layers.ceph.topology import MIN_SIZE, REPLICAS, Topology
 from fournines.layers.common.layer import Site
-from fournines.layers.common.shipped_library import library, script
 
 CONFIG = "/etc/ceph/ceph.conf"
 SETUP, QUERY = "/usr/lib/fournines/ceph_setup.py", "/usr/lib/fournines/ceph_query.py"
@@ -143,8 +143,7 @@ def files(site: Site, ceph: Topology, node: Node) -> tuple[NodeFile, ...]:
     text = config(site.cluster, ceph, node)
     made = [NodeFile(CONFIG, text.encode())]
     if node.name in ceph.servers:
-        made += [*(script("ceph", path) for path in (SETUP, QUERY, KEYS)), *trees.files(ceph, node.name),
-                 *library("db_volumes", "disk_content", "first_monitor", "osd_volumes")]
+        made += [*(script("ceph", path) for path in (SETUP, QUERY, KEYS)), *trees.files(ceph, node.name)]
     if node.name in ceph.monitors:
         made += [_drop_in("mon", text), _drop_in("mgr", text), *admin_keyrings(site)]
     if node.name in ceph.osds:

@@ -10,6 +10,7 @@ from fournines.blueprint.contribution import Exchange
 from fournines.blueprint.datasets import ONE_LOAD, Dataset, pipeline
 from fournines.blueprint.operation import Work
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run, Unit, WriteFile
+from fournines.blueprint.scripts import script
 from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import On, Step
 from fournines.cluster.topology import Cluster
@@ -17,7 +18,6 @@ from fournines.layers.ceph import artifacts, procedures, topology, users
 from fournines.layers.ceph.spec import CephSpec
 from fournines.layers.ceph.topology import Topology
 from fournines.layers.common.layer import Site
-from fournines.layers.common.shipped_library import script
 
 HAS_OSDS = "ceph.has osds"
 REBUILD = "/usr/lib/fournines/ceph_rebuild.py"

@@ -9,6 +9,7 @@ from fournines.blueprint.node_names import name_list
 from fournines.blueprint.operation import Work
 from fournines.blueprint.predicate import All, Answers, Either, Fact, FirstKnown, Not, Predicate, Test
 from fournines.blueprint.requests import JsonValue, Request, Run
+from fournines.blueprint.scripts import run_once
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.steps import On, Step
 from fournines.cluster.topology import STORAGE
@@ -18,7 +19,6 @@ from fournines.layers.ceph.procedures import COMMAND_S, START_S
 from fournines.layers.ceph.spec import CephSpec
 from fournines.layers.common.departure import Departure, Split
 from fournines.layers.common.layer import Site
-from fournines.layers.common.shipped_library import run_once
 
 MONITOR_NAMES = "ceph.monitor names"
 _SAFE = 'osds=$(ceph osd ls-tree "$1") && exec ceph osd safe-to-destroy $osds'

@@ -8,14 +8,14 @@ from dataclasses import dataclass
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.operation import Work
 from fournines.blueprint.predicate import All, Either, Fact, FirstKnown, Not, OnEvery, Predicate, Test
-from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run, RunInUnit, WriteFile
+from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run, RunInUnit
+from fournines.blueprint.scripts import run_once, source
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.steps import Gate, On, Step
 from fournines.layers.ceph import departure, health, lost_osds, procedures
 from fournines.layers.ceph.artifacts import SETUP
 from fournines.layers.ceph.existing_data import HAS_STORE
 from fournines.layers.ceph.topology import Topology
-from fournines.layers.common.shipped_library import library, run_once, script
 
 USED_DISK, _UUID, _MAY_STOP = "ceph.used disk", "ceph.osd uuid", "ceph.osd may stop"
 _DB_FITS = "ceph.db fits"
@@ -36,7 +36,7 @@ class UsedDisk:
 
 def used_disk_probe(node: str, device: str) -> Probe:
     """The script is not installed, so that a disk can be wiped before the first apply."""
-    request = Run((*NODE_PYTHON, "-", "describe", device), stdin=script("ceph", _WIPE).content.decode(),
+    request = Run((*NODE_PYTHON, "-", "describe", device), stdin=source("ceph", _WIPE),
                   timeout_s=procedures.COMMAND_S)
     return Probe(USED_DISK, {node: request}, lambda reply: health.from_json(UsedDisk, reply))
 
@@ -48,9 +48,8 @@ def _others_have_the_data(holds: Predicate) -> Invariant:
 
 def wipe(ceph: Topology, node: str, device: str, disk: UsedDisk) -> Work:
     """An OSD of this cluster is wiped only if the others have its data, or if the monitors are gone too."""
-    modules = tuple(WriteFile(file.path, file.content) for file in library("disk_content"))
     run = run_once("ceph", _WIPE, "wipe", device, disk.content, timeout_s=procedures.START_S)
-    work = Work((Step(f"ceph: wipe {device}", On.EACH, {node: (*modules, *run)},
+    work = Work((Step(f"ceph: wipe {device}", On.EACH, {node: run},
                       "only a blank device becomes an OSD"),),
                 destroys=(f"everything on {device} of {node}: {disk.content}",))
     if ceph.fsid not in disk.clusters:

@@ -12,6 +12,7 @@ from fournines.blueprint.contribution import Contribution, Invariant, RbdClient
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.preconditions import precondition
 from fournines.blueprint.predicate import Fact, OnEvery
+from fournines.blueprint.scripts import script
 from fournines.blueprint.snapshot import Probe
 from fournines.errors import ClusterFileError
 from fournines.findings import Finding, Severity
@@ -20,7 +21,6 @@ from fournines.layers.ceph.artifacts import CONFIG, QUERY
 from fournines.layers.ceph.spec import CephSpec, ExternalCeph
 from fournines.layers.common.backends import IMAGES_POOL
 from fournines.layers.common.layer import Site
-from fournines.layers.common.shipped_library import script
 
 ACCESS, FULL_ACCESS = "ceph.access", "ceph.full access"
 # Since 19.2.6 and 20.2.4 Ceph has two types of keys, and a new cluster allows only aes256k.

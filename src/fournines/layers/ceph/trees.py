@@ -24,6 +24,7 @@ from fournines.blueprint.predicate import (
     Test,
 )
 from fournines.blueprint.requests import JsonValue, Run, SendPackages, WriteFile
+from fournines.blueprint.scripts import source
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
 from fournines.blueprint.steps import On, Step
 from fournines.distros import ceph as release
@@ -32,7 +33,6 @@ from fournines.formats import systemd
 from fournines.formats.document import notice
 from fournines.layers.ceph.existing_data import DATA, HAS_STORE
 from fournines.layers.ceph.topology import Topology
-from fournines.layers.common.shipped_library import script
 
 TREES, PLACE = "ceph.trees", "/opt/fournines/ceph"
 KINDS = ("mon", "mgr", "osd")   # in the order of an upgrade
@@ -145,7 +145,7 @@ def installation(mirrors: Iterable[str] = ()) -> tuple[SendPackages, Run]:
     incoming, sources = f"{_INCOMING}/{lock.tree}", (*filter(None, mirrors), release.MIRROR)
     return (SendPackages(incoming, lock.packages, tuple(dict.fromkeys(each.rstrip("/") for each in sources))),
             Run(("sh", "-s", f"{PLACE}/{lock.tree}", incoming), timeout_s=_INSTALL_S,
-                stdin=script("ceph", "install_tree.sh").content.decode()))
+                stdin=source("ceph", "install_tree.sh")))
 
 
 def is_installed() -> Fact:

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from importlib import import_module
-from importlib.resources import files as package_files
 
 from fournines.blueprint.files import NodeFile
-from fournines.ocf.agent import Agent, meta_data
+from fournines.blueprint.scripts import FOLDER
+from fournines.on_node.ocf.agent import Agent, meta_data
 
 AGENTS = "/usr/lib/ocf/resource.d/openstack"
 _OURS = "/usr/lib/ocf/lib/openstack"
 LIBRARY, META_DATA = f"{_OURS}/fournines", f"{_OURS}/meta-data"
-_PACKAGE = package_files("fournines") / "ocf"
+_PACKAGE = FOLDER / "ocf"
 
 
 def shipped(names: Iterable[str]) -> tuple[NodeFile, ...]:
@@ -21,9 +21,9 @@ def shipped(names: Iterable[str]) -> tuple[NodeFile, ...]:
     shared = sorted(entry.name for entry in _PACKAGE.iterdir() if entry.name.endswith(".py"))
     launcher = (_PACKAGE / "launcher.sh").read_bytes()
     return (
-        # Fournines is not installed on the node. This empty package only makes the agents importable.
-        NodeFile(f"{LIBRARY}/__init__.py", b""),
-        *(NodeFile(f"{LIBRARY}/ocf/{name}", (_PACKAGE / name).read_bytes())
+        # Fournines is not installed on the node. These empty packages only make the agents importable.
+        NodeFile(f"{LIBRARY}/__init__.py", b""), NodeFile(f"{LIBRARY}/on_node/__init__.py", b""),
+        *(NodeFile(f"{LIBRARY}/on_node/ocf/{name}", (_PACKAGE / name).read_bytes())
           for name in (*shared, "agents/__init__.py",
                        *(f"agents/{module}.py" for module in agents.values()))),
         *(NodeFile(f"{META_DATA}/{name}.xml", _description(module)) for name, module in agents.items()),
@@ -31,5 +31,5 @@ def shipped(names: Iterable[str]) -> tuple[NodeFile, ...]:
 
 
 def _description(module: str) -> bytes:
-    agent: Agent = import_module(f"fournines.ocf.agents.{module}").AGENT
+    agent: Agent = import_module(f"fournines.on_node.ocf.agents.{module}").AGENT
     return (meta_data(agent) + "\n").encode()

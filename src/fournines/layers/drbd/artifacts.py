@@ -7,10 +7,10 @@ import shlex
 
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.requests import NODE_PYTHON
+from fournines.blueprint.scripts import script
 from fournines.blueprint.volumes import MirroredVolume
 from fournines.formats import drbd
 from fournines.layers.common.layer import Site
-from fournines.layers.common.shipped_library import library, script
 from fournines.layers.drbd.spec import StorageSpec
 
 COMMON = "/etc/drbd.d/global_common.conf"
@@ -32,8 +32,7 @@ def files(site: Site, spec: StorageSpec) -> tuple[NodeFile, ...]:
         *(NodeFile(f"/etc/drbd.d/{each.name}.res", drbd.emit(resource(site, each)).encode())
           for each in spec.resources),
         NodeFile(SETTINGS_FILE, (json.dumps(settings(spec), indent=1) + "\n").encode()),
-        *(script("drbd", path) for path in (SCRIPT, FENCE_SCRIPT)),
-        *library("disk_content"))
+        *(script("drbd", path) for path in (SCRIPT, FENCE_SCRIPT)))
 
 
 def options(site: Site, spec: StorageSpec) -> dict[str, str]:

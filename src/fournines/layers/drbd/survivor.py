@@ -17,8 +17,8 @@ from fournines.blueprint.steps import Gate, On, Step
 from fournines.blueprint.volumes import MirroredVolume
 from fournines.errors import Refused
 from fournines.layers.drbd.health import DISKLESS, Device
-from fournines.layers.drbd.node.fence_peer import constraint, constraint_name
 from fournines.layers.drbd.split import side_of
+from fournines.on_node.drbd.fence_peer import constraint, constraint_name
 
 _RISKS = {
     "Consistent": "It has every write that was acknowledged while the replicas were connected. If {peer} ran "

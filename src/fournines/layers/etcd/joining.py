@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from fournines.blueprint.predicate import Either, Fact, Not, OnAny, Predicate, Surely
 from fournines.blueprint.requests import FileFacts, Request
+from fournines.blueprint.scripts import run_once
 from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Gate, On, Step
 from fournines.cluster.topology import Node
 from fournines.layers.common import backends
 from fournines.layers.common.layer import Site
-from fournines.layers.common.shipped_library import run_once
 from fournines.layers.etcd import artifacts, health
 
 JOIN, HAS_DATA = "etcd: add members to the running cluster", "etcd.has_data"

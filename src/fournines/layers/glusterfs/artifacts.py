@@ -10,13 +10,13 @@ import json
 from math import ceil
 
 from fournines.blueprint.files import NodeDirectory, NodeFile
+from fournines.blueprint.scripts import script
 from fournines.cluster.topology import Cluster, Node
 from fournines.distros import Patch
 from fournines.formats import systemd
 from fournines.formats.document import notice, writable
 from fournines.layers.common.layer import Site
 from fournines.layers.common.oslo import ACTIVE_PASSIVE
-from fournines.layers.common.shipped_library import UNIT_STATUS, library, script
 from fournines.layers.glusterfs.spec import ImagesSpec
 
 VOLUME, MOUNT, OWNER = "images", "/var/lib/glance/images", "glance"
@@ -27,7 +27,7 @@ GLUSTERD_DROP_IN = f"/etc/systemd/system/{GLUSTERD_UNIT}.d/fournines.conf"
 SCRIPT = "/usr/lib/fournines/images_volume.py"
 SETTINGS_FILE = "/etc/fournines/images.json"
 WATCHDOG_UNIT, WATCHDOG = "fournines-copy-guard.service", "/usr/lib/fournines/copy_guard.py"
-WATCHDOG_FILES = (f"/etc/systemd/system/{WATCHDOG_UNIT}", WATCHDOG, UNIT_STATUS)
+WATCHDOG_FILES = (f"/etc/systemd/system/{WATCHDOG_UNIT}", WATCHDOG)
 PORTS = (49152, 49251)   # of the bricks; lower ones may be taken as ephemeral ports
 
 
@@ -56,7 +56,7 @@ def files(site: Site, spec: ImagesSpec, node: Node) -> tuple[NodeFile, ...]:
         NodeFile(SETTINGS_FILE, (json.dumps(settings, indent=1) + "\n").encode()),
         script("glusterfs", SCRIPT),
         *((NodeFile(WATCHDOG_FILES[0], systemd.emit(watchdog_unit(site)).encode()),
-           script("glusterfs", WATCHDOG), *library("unit_status"))
+           script("glusterfs", WATCHDOG))
           if node in copies(site.cluster) else ()))
 
 

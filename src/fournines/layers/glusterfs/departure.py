@@ -9,10 +9,10 @@ from fournines.blueprint.node_names import name_list
 from fournines.blueprint.operation import Work
 from fournines.blueprint.predicate import All, Answers, Fact, OnEvery
 from fournines.blueprint.requests import JsonValue, Run
+from fournines.blueprint.scripts import run_once
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.layers.common.departure import Departure
 from fournines.layers.common.layer import Site
-from fournines.layers.common.shipped_library import run_once
 from fournines.layers.glusterfs import artifacts, health
 from fournines.layers.glusterfs.procedures import BRICKS_SCRIPT
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 from fournines.blueprint.preconditions import no_entry
 from fournines.blueprint.predicate import All, Answers, Either, Fact, OnEvery, OnOthers, Predicate, Test
 from fournines.blueprint.requests import NODE_PYTHON, Request, Run
+from fournines.blueprint.scripts import run_once
 from fournines.blueprint.steps import Gate, On, Service, Step, start_of
 from fournines.cluster.topology import Node
 from fournines.layers.common.layer import Site
-from fournines.layers.common.shipped_library import run_once
 from fournines.layers.glusterfs import artifacts, health
 from fournines.layers.glusterfs.spec import ImagesSpec
 

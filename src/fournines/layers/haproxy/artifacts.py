@@ -6,10 +6,10 @@ from collections.abc import Mapping
 from functools import lru_cache
 
 from fournines.blueprint.files import NodeFile
+from fournines.blueprint.scripts import script
 from fournines.cluster.topology import Node, Vip
 from fournines.formats import haproxy, keepalived, systemd
 from fournines.layers.common.layer import Site
-from fournines.layers.common.shipped_library import script
 from fournines.layers.haproxy import haproxy_config, keepalived_config
 
 HAPROXY_UNIT, KEEPALIVED_UNIT = "haproxy.service", "keepalived.service"

@@ -11,17 +11,17 @@ from collections.abc import Iterable, Iterator, Mapping
 from functools import lru_cache
 
 from fournines.blueprint.contribution import Listener, Spread
+from fournines.blueprint.scripts import script
 from fournines.cluster import connections
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Node
 from fournines.formats import haproxy
 from fournines.formats.document import Scalar
 from fournines.layers.common.layer import Site
-from fournines.layers.common.shipped_library import script
 from fournines.layers.haproxy import alive, cache_check, fair_shares, member_tls, metrics, tls_config
-from fournines.layers.haproxy.node import handover
 from fournines.layers.haproxy.source_address import checked_by, connects_from_vip
 from fournines.layers.haproxy.spec import LoadbalancerSpec
+from fournines.on_node.haproxy import handover
 
 PEERS_PORT = 10000
 SOCKET = "/run/haproxy/admin.sock"

@@ -9,9 +9,9 @@ from fournines.blueprint.contribution import Listener, Spread
 from fournines.blueprint.operation import Work, wait_for
 from fournines.blueprint.predicate import All, Answers, Either, Fact, Not, OnAny, OnEvery, Surely, Test
 from fournines.blueprint.requests import NODE_PYTHON, Request, RunInUnit, WriteFile
+from fournines.blueprint.scripts import script
 from fournines.blueprint.steps import Gate, On, Step
 from fournines.layers.common.layer import Site
-from fournines.layers.common.shipped_library import script
 from fournines.layers.haproxy import fair_shares, haproxy_config, health, keepalived_config
 
 SCRIPT, SETTINGS = "/run/fournines/handover.py", "/run/fournines/handover.json"

@@ -11,12 +11,12 @@ from collections.abc import Iterator
 from fournines.blueprint.contribution import Listener
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.requests import NODE_PYTHON, Run
+from fournines.blueprint.scripts import script
 from fournines.cluster.topology import Node, Stage, Vip
 from fournines.formats import haproxy
 from fournines.formats.document import Scalar
 from fournines.layers.common import backends, tls
 from fournines.layers.common.layer import Site
-from fournines.layers.common.shipped_library import script
 
 NODE = tls.Identity("/etc/haproxy/tls", combined=True)
 SOCKET = "/run/haproxy/certificates.sock"

@@ -11,13 +11,13 @@ from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.predicate import Answers, Fact, OnEvery
 from fournines.blueprint.requests import ReadFile
+from fournines.blueprint.scripts import script
 from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Gate, Service, restart_of
 from fournines.cluster.timers.vrrp import LEASE_ADVERTS
 from fournines.cluster.topology import Node
 from fournines.formats import systemd
 from fournines.layers.common.layer import Site
-from fournines.layers.common.shipped_library import ADDRESSES, library, script
 from fournines.layers.haproxy.artifacts import KEEPALIVED_UNIT
 from fournines.layers.haproxy.health import noted
 from fournines.layers.haproxy.keepalived_config import (
@@ -41,8 +41,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     if not quorum_vips(site, node):
         return ()
     return (NodeFile(SETTINGS, settings_text(site, node).encode()),
-            NodeFile(_UNIT_FILE, systemd.emit(_unit(site)).encode()), script("haproxy", SCRIPT),
-            *library("addresses"))
+            NodeFile(_UNIT_FILE, systemd.emit(_unit(site)).encode()), script("haproxy", SCRIPT))
 
 
 def settings_text(site: Site, node: Node) -> str:
@@ -92,7 +91,7 @@ def services(site: Site) -> tuple[Service, ...]:
     nodes = _nodes(site)
     ready = Gate(Answers(UNHEARD), _READY_S)
     reloaded = (restart_of("loadbalancer", KEEPALIVED_UNIT),) if site.joining else ()
-    watched = (SETTINGS, _UNIT_FILE, SCRIPT, ADDRESSES)
+    watched = (SETTINGS, _UNIT_FILE, SCRIPT)
     return (Service(UNIT, nodes, watched, ready, needs=reloaded),) if nodes else ()
 
 

@@ -8,9 +8,9 @@ from dataclasses import dataclass
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.predicate import Evaluation, OnEvery
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
+from fournines.blueprint.scripts import source
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
 from fournines.findings import Severity
-from fournines.layers.common.shipped_library import script
 
 PROBE, INVARIANT = "host.security_updates", "no security update from Debian is pending"
 _VALID_DAYS = 7   # as the archive's own Valid-Until
@@ -63,7 +63,7 @@ def _judged(found: object) -> tuple[bool | None, str]:
 
 def probe(nodes: tuple[str, ...]) -> Probe:
     """The script goes on standard input, so it needs no apply first."""
-    request = Run((*NODE_PYTHON, "-"), stdin=script("host", "security_updates.py").content.decode())
+    request = Run((*NODE_PYTHON, "-"), stdin=source("host", "security_updates.py"))
     return Probe(PROBE, dict.fromkeys(nodes, request), parse, costly=True)
 
 

@@ -9,9 +9,9 @@ from dataclasses import dataclass
 
 from fournines.blueprint.predicate import Evaluation
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Request, Run, RunInUnit, WriteFile
+from fournines.blueprint.scripts import script, source
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
 from fournines.distros import debian
-from fournines.layers.common.shipped_library import script
 
 PROBE, SCRIPT = "host.updates", "/usr/lib/fournines/package_updates.py"
 LIST_S, INSTALL_S = 600.0, 3600.0
@@ -66,7 +66,7 @@ def parse_updates(reply: JsonValue) -> Updates:
 
 
 def _script(*arguments: str, env: Mapping[str, str], timeout_s: float) -> Run:
-    return Run((*NODE_PYTHON, "-", *arguments), stdin=script("host", SCRIPT).content.decode(), env=env,
+    return Run((*NODE_PYTHON, "-", *arguments), stdin=source("host", SCRIPT), env=env,
                timeout_s=timeout_s)
 
 

@@ -5,13 +5,13 @@ from __future__ import annotations
 import json
 
 from fournines.blueprint.files import NodeFile
+from fournines.blueprint.scripts import script
 from fournines.cluster import connections
 from fournines.cluster.timers.waits import health_poll_s
 from fournines.cluster.topology import Node
 from fournines.distros import Layout
 from fournines.formats import ini, systemd
 from fournines.layers.common.layer import Site
-from fournines.layers.common.shipped_library import library, script
 from fournines.layers.mariadb import encryption
 from fournines.layers.mariadb.spec import DatabaseSpec
 
@@ -57,7 +57,6 @@ def files(site: Site, spec: DatabaseSpec, node: Node) -> tuple[NodeFile, ...]:
         NodeFile(f"/etc/systemd/system/{HEALTH_UNIT}", systemd.emit(health_unit(site)).encode()),
         NodeFile(f"/etc/systemd/system/{WATCHDOG_UNIT}", systemd.emit(watchdog_unit(site)).encode()),
         *encryption.files(site, node),
-        *library("unit_status"),
         *(script("mariadb", f"{SCRIPTS}/{name}") for name in SCRIPT_NAMES))
 
 

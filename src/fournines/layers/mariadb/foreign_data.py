@@ -13,7 +13,7 @@ from fournines.blueprint.requests import ReadFile, WriteFile
 from fournines.blueprint.snapshot import Probe, Snapshot
 from fournines.blueprint.steps import On, Step
 from fournines.layers.mariadb import health
-from fournines.layers.mariadb.node.galera_start import MEMBER_MARKER, ZERO_UUID
+from fournines.on_node.mariadb.galera_start import MEMBER_MARKER, ZERO_UUID
 
 MEMBER = "database.member"
 

@@ -23,7 +23,7 @@ from fournines.layers.mariadb.artifacts import (
     MARIADB_UNIT,
     WATCHDOG_UNIT,
 )
-from fournines.layers.mariadb.node.galera_start import ZERO_UUID, position_in
+from fournines.on_node.mariadb.galera_start import ZERO_UUID, position_in
 
 STATE, HISTORY, OWN, WATCHDOG = "database.state", "database.history", "database.own", "database.watchdog"
 ACCOUNTS, HEALTH_USER = "database.accounts", "database.health user"

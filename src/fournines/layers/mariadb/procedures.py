@@ -9,9 +9,8 @@ from fournines.blueprint.requests import NODE_PYTHON, Run, WriteFile
 from fournines.blueprint.steps import Gate, On, Service, Step, start_of
 from fournines.distros import Layout
 from fournines.layers.common.layer import Site
-from fournines.layers.common.shipped_library import UNIT_STATUS
 from fournines.layers.mariadb import artifacts, foreign_data, health, retirement
-from fournines.layers.mariadb.node.sql_accounts import Account, digest, native_hash
+from fournines.on_node.mariadb.sql_accounts import Account, digest, native_hash
 
 JOIN_WITHIN_S = 900.0   # after a state transfer's last progress, so it includes mariabackup --prepare
 CREATE_USER = "database: create the user of the health endpoint"
@@ -44,8 +43,7 @@ def services(members: tuple[str, ...], layout: Layout | None = None) -> tuple[Se
                 refusal=f"this member has databases in {artifacts.DATADIR} and was never in this cluster, so "
                         f"a state transfer would replace them: {_OUT_OF_THE_WAY}"),
         Service(artifacts.WATCHDOG_UNIT, members,
-                (scripts[1], artifacts.SETTINGS_FILE, f"/etc/systemd/system/{artifacts.WATCHDOG_UNIT}",
-                 UNIT_STATUS),
+                (scripts[1], artifacts.SETTINGS_FILE, f"/etc/systemd/system/{artifacts.WATCHDOG_UNIT}"),
                 ready=Gate(Fact(health.WATCHDOG), 30.0), needs=(START_HEALTH,)),
     )
 

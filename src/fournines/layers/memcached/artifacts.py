@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.requests import Run
+from fournines.blueprint.scripts import script
 from fournines.blueprint.steps import restart_of
 from fournines.cluster import connections
 from fournines.cluster.topology import Cluster, Node
@@ -11,7 +12,6 @@ from fournines.formats import systemd
 from fournines.formats.document import Scalar
 from fournines.layers.common import backends, tls
 from fournines.layers.common.layer import Site
-from fournines.layers.common.shipped_library import ADDRESSES, UNIT_STATUS, library, script
 from fournines.layers.memcached.spec import CacheSpec
 
 PORT = backends.CACHE_PORT
@@ -19,7 +19,7 @@ UNIT = "memcached.service"
 DROP_IN = f"/etc/systemd/system/{UNIT}.d/fournines.conf"
 STATS_SCRIPT = "/usr/lib/fournines/cache_stats"
 WATCHDOG_UNIT, WATCHDOG = "fournines-cache-guard.service", "/usr/lib/fournines/cache_guard.py"
-WATCHDOG_FILES = (f"/etc/systemd/system/{WATCHDOG_UNIT}", WATCHDOG, UNIT_STATUS, ADDRESSES)
+WATCHDOG_FILES = (f"/etc/systemd/system/{WATCHDOG_UNIT}", WATCHDOG)
 _LOOPBACK = "127.0.0.1"
 _REFRESH = ('exec 3<>"/dev/tcp/$0/$1" && printf "refresh_certs\\r\\n" >&3 && read -r -t 5 reply <&3 '
             '&& echo "$reply" >&2 && [[ $reply = OK* ]]')
@@ -57,7 +57,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
             script("memcached", STATS_SCRIPT),
             *(_identity(site).files(site, node) if site.cluster.tls.backends else ()),
             *((NodeFile(WATCHDOG_FILES[0], systemd.emit(_watchdog_unit(site, node)).encode()),
-               script("memcached", WATCHDOG), *library("unit_status", "addresses")) if guarded(site) else ()))
+               script("memcached", WATCHDOG)) if guarded(site) else ()))
 
 
 def _drop_in(site: Site, node: Node) -> systemd.Document:

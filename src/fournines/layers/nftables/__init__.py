@@ -8,6 +8,7 @@ from fournines.blueprint.files import NodeDirectory, NodeFile
 from fournines.blueprint.operation import Work
 from fournines.blueprint.predicate import Fact, OnEvery, Test
 from fournines.blueprint.requests import JsonValue, Run
+from fournines.blueprint.scripts import script
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.steps import Gate, OnChange, Service
 from fournines.cluster.topology import Cluster
@@ -16,7 +17,6 @@ from fournines.layers.common.layer import Layer, Site
 from fournines.layers.common.leftovers import withdraw
 from fournines.layers.common.lifecycle import Lifecycle, Skip, Upgrade
 from fournines.layers.common.retired_units import retire
-from fournines.layers.common.shipped_library import script
 from fournines.layers.nftables import lockout, ruleset
 from fournines.layers.nftables.spec import FirewallSpec
 

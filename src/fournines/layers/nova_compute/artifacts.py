@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping
 from functools import lru_cache
 
 from fournines.blueprint.files import NodeFile
+from fournines.blueprint.scripts import launcher, script
 from fournines.cluster.specs.compute_hardware import pci_aliases
 from fournines.cluster.topology import Cluster, Node
 from fournines.distros import Patch
@@ -13,7 +14,6 @@ from fournines.formats import environment, ini, systemd
 from fournines.formats.document import notice
 from fournines.layers.common import backends, oslo, remote_nodes, tls
 from fournines.layers.common.layer import Site
-from fournines.layers.common.shipped_library import launcher, script
 from fournines.layers.nova_compute import (
     broker,
     ceph_keys,

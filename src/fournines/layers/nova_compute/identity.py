@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from fournines.blueprint.predicate import Fact
 from fournines.blueprint.requests import ReadFile
+from fournines.blueprint.scripts import run_once
 from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import On, Step
-from fournines.layers.common.shipped_library import run_once
 from fournines.layers.nova_compute import artifacts
 
 HAS_ID, ID_FILE = "compute.identity", "/var/lib/nova/compute_id"

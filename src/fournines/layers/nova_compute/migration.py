@@ -9,11 +9,11 @@ from __future__ import annotations
 import shlex
 
 from fournines.blueprint.files import NodeFile
+from fournines.blueprint.scripts import script
 from fournines.cluster.topology import Node
 from fournines.layers.common import oslo, second_sshd
 from fournines.layers.common.layer import Site
 from fournines.layers.common.second_sshd import text
-from fournines.layers.common.shipped_library import script
 
 UNIT, PORT = "fournines-nova-ssh.service", 8022
 SECRET = "compute.migration"  # noqa: S105 - its name in the secret store

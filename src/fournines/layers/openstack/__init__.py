@@ -10,13 +10,13 @@ from dataclasses import replace
 
 from fournines.blueprint.contribution import Contribution, Exchange, Listener
 from fournines.blueprint.operation import Work
+from fournines.blueprint.scripts import script
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
 from fournines.layers.common.backends import METADATA_PORT
 from fournines.layers.common.layer import Layer, Site
 from fournines.layers.common.lifecycle import Lifecycle
 from fournines.layers.common.resource_agents import shipped
-from fournines.layers.common.shipped_library import library, script
 from fournines.layers.openstack import (
     active_passive,
     agent_check,
@@ -84,7 +84,7 @@ def _contribute(site: Site) -> Contribution:
     return Contribution(
         packages=dict.fromkeys(site.controllers, packages),
         directories=dict.fromkeys(site.controllers, directories),
-        files={node.name: (script("openstack", records.SCRIPT), *library("openstack_rest"),
+        files={node.name: (script("openstack", records.SCRIPT),
                            *cloud.files(site),
                            *keys, *agents, *scratch.files(site.cluster), *compute_user.files(site.cluster),
                            *glance.policy_files(site.cluster),

@@ -7,13 +7,13 @@ import json
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.predicate import Fact, OnEvery
+from fournines.blueprint.scripts import script
 from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Gate, Service
 from fournines.blueprint.unit_active import active
 from fournines.cluster.topology import Node
 from fournines.formats import systemd
 from fournines.layers.common.layer import Site
-from fournines.layers.common.shipped_library import UNIT_STATUS, library, script
 from fournines.layers.openstack import drain, settings
 from fournines.layers.openstack.services import chosen
 from fournines.layers.openstack.services.keystone import records
@@ -27,7 +27,7 @@ _READY_S = 20.0
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     """The script, its settings and its unit."""
-    return (script("openstack", SCRIPT), *library("unit_status"), *drain.files(site),
+    return (script("openstack", SCRIPT), *drain.files(site),
             NodeFile(SETTINGS, (json.dumps(_settings(site, node), indent=1) + "\n").encode(), 0o600,
                      secret=True),
             NodeFile(UNIT_FILE, systemd.emit(_unit(site)).encode()))
@@ -79,7 +79,7 @@ def _unit(site: Site) -> systemd.Document:
 
 def service(site: Site, accounts: str) -> Service:
     """The daemon. It starts after the step ``accounts`` has created its Keystone user."""
-    return Service(UNIT, site.controllers, (SCRIPT, SETTINGS, UNIT_FILE, UNIT_STATUS),
+    return Service(UNIT, site.controllers, (SCRIPT, SETTINGS, UNIT_FILE),
                    Gate(Fact(RUNS), _READY_S), needs=(accounts,))
 
 

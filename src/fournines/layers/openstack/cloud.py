@@ -15,13 +15,13 @@ from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.predicate import All, Fact, OnAny, OnEvery, Predicate, Test
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
+from fournines.blueprint.scripts import script
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.steps import Gate, On, Step, restart_of
 from fournines.cluster.topology import Node
 from fournines.layers.common import backends
 from fournines.layers.common.layer import Site
 from fournines.layers.common.service_registry import DISABLED, USAGE, USAGE_FIELDS, Registered
-from fournines.layers.common.shipped_library import script
 from fournines.layers.openstack import settings
 from fournines.layers.openstack.service import ApiService, Registry
 from fournines.layers.openstack.services import chosen, keystone, neutron, nova

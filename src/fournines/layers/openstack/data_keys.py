@@ -9,11 +9,11 @@ from fournines.blueprint.operation import Work
 from fournines.blueprint.preconditions import first_entry, no_entry, precondition
 from fournines.blueprint.predicate import Fact, Predicate, Test
 from fournines.blueprint.requests import JsonValue, Run, RunInUnit
+from fournines.blueprint.scripts import source
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.steps import Gate, On, Step
 from fournines.cluster.fernet import FernetKeys
 from fournines.layers.common.layer import Site
-from fournines.layers.common.shipped_library import script
 from fournines.layers.openstack import settings
 from fournines.layers.openstack.service import ApiService
 from fournines.layers.openstack.services import barbican, keystone
@@ -62,8 +62,8 @@ def probe(site: Site, keys: DataKeys) -> Probe:
     node = site.cluster.controllers[0]
     environment = {**settings.own_database(site, keys.service.sql_account, node),
                    "FERNET_KEY": FernetKeys.from_json(site.secret(keys.secret)).primary}
-    source = script("openstack", "encrypted_rows.py").content.decode()
-    request = Run((*site.release.python, "-", keys.query), stdin=source, env=environment, timeout_s=_COUNT_S)
+    program = source("openstack", "encrypted_rows.py")
+    request = Run((*site.release.python, "-", keys.query), stdin=program, env=environment, timeout_s=_COUNT_S)
     return Probe(_probe_name(keys), {node.name: request}, _parse, costly=True)
 
 

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from fournines.blueprint.files import NodeFile
+from fournines.blueprint.scripts import script
 from fournines.formats import systemd
 from fournines.formats.document import Scalar
 from fournines.layers.common.layer import Site
-from fournines.layers.common.shipped_library import script
-from fournines.layers.openstack.node import leave
+from fournines.on_node.openstack import leave
 
 TELLS = "fournines-errands.service"   # reports the drain to HAProxy, so it stops after the APIs
 SCRIPT = "/usr/lib/fournines/leave.py"

@@ -7,10 +7,10 @@ from collections.abc import Mapping, Sequence
 
 from fournines.blueprint.operation import Work
 from fournines.blueprint.requests import NODE_PYTHON, Request
+from fournines.blueprint.scripts import run_once
 from fournines.blueprint.steps import On, Step
 from fournines.layers.common import oslo
 from fournines.layers.common.layer import Site
-from fournines.layers.common.shipped_library import run_once
 from fournines.layers.openstack import cloud
 from fournines.layers.openstack.services import chosen
 

@@ -9,9 +9,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from fournines.blueprint.files import NodeFile
+from fournines.blueprint.scripts import script
 from fournines.cluster.topology import Cluster
 from fournines.formats import systemd
-from fournines.layers.common.shipped_library import script
 from fournines.layers.openstack import settings
 
 HOME, SCRIPT = "/var/lib/fournines-scratch", "/usr/lib/fournines/mount_scratch"

@@ -12,10 +12,10 @@ from dataclasses import asdict, dataclass, field
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.predicate import Answers, Evaluation, Fact, OnAny, OnEvery
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
+from fournines.blueprint.scripts import source
 from fournines.blueprint.snapshot import Absent, Probe, Snapshot, Unreadable
 from fournines.cluster.topology import Node
 from fournines.layers.common.layer import Site
-from fournines.layers.common.shipped_library import script
 from fournines.layers.openstack import settings
 from fournines.layers.openstack.service import ApiService, Frontend
 from fournines.layers.openstack.services import chosen
@@ -26,7 +26,7 @@ ALL_SERVED, RESPONSES = "api.served", "api.requests"
 VIP, MEMBER, PUBLIC = "vip", "member", "public"
 """The routes: through the internal VIP, to the controller's own servers, and through the public VIP."""
 _THROUGH = {VIP: " through the VIP", MEMBER: "", PUBLIC: " through the public VIP"}
-_SCRIPT = script("openstack", "synthetic_check.py").content.decode()
+_SCRIPT = source("openstack", "synthetic_check.py")
 _RESPONSE_S = 15.0
 
 

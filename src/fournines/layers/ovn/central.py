@@ -6,11 +6,11 @@ import json
 from dataclasses import dataclass
 
 from fournines.blueprint.files import NodeFile
+from fournines.blueprint.scripts import script
 from fournines.cluster.topology import Cluster, Node
 from fournines.formats import systemd
 from fournines.layers.common import backends, tls
 from fournines.layers.common.layer import Site
-from fournines.layers.common.shipped_library import script
 
 OVN_CTL = "/usr/share/ovn/scripts/ovn-ctl"
 NORTHD_UNIT = "ovn-northd.service"

@@ -5,11 +5,11 @@ from __future__ import annotations
 import json
 
 from fournines.blueprint.files import NodeFile
+from fournines.blueprint.scripts import script
 from fournines.cluster.topology import COMPUTE, GATEWAY, Cluster, Node
 from fournines.formats import systemd
 from fournines.layers.common import backends, tls
 from fournines.layers.common.layer import Site
-from fournines.layers.common.shipped_library import script
 from fournines.layers.ovn.central import drop_in, drop_in_path
 from fournines.layers.ovn.spec import OvnSpec
 

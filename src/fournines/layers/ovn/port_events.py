@@ -5,13 +5,13 @@ from __future__ import annotations
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.predicate import Fact, OnEvery
+from fournines.blueprint.scripts import script
 from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Gate, Service, start_of
 from fournines.blueprint.unit_active import active
 from fournines.findings import Severity
 from fournines.formats import systemd
 from fournines.layers.common.layer import Site
-from fournines.layers.common.shipped_library import UNIT_STATUS, library, script
 from fournines.layers.ovn.central import DATABASES
 from fournines.layers.ovn.health import raft_nodes
 
@@ -35,14 +35,14 @@ def files(site: Site) -> tuple[NodeFile, ...]:
         "Service": {"ExecStart": systemd.command((SCRIPT,)), "NotifyAccess": "main", "Restart": "always",
                     "RestartSec": site.timers.seconds("systemd.restart_delay")},
         "Install": {"WantedBy": "multi-user.target"}})
-    return (NodeFile(_UNIT_FILE, systemd.emit(unit).encode()), script("ovn", SCRIPT), *library("unit_status"))
+    return (NodeFile(_UNIT_FILE, systemd.emit(unit).encode()), script("ovn", SCRIPT))
 
 
 def services(site: Site) -> tuple[Service, ...]:
     """The daemon."""
     if not _is_needed(site):
         return ()
-    watched = (_UNIT_FILE, SCRIPT, UNIT_STATUS)
+    watched = (_UNIT_FILE, SCRIPT)
     databases = tuple(start_of("ovn", each.unit) for each in DATABASES)
     return (Service(UNIT, raft_nodes(site.cluster), watched, Gate(Fact(RUNS), _READY_S), needs=databases),)
 

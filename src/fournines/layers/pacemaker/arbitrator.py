@@ -14,6 +14,7 @@ from fournines.blueprint.contribution import Invariant, SecretKind, SecretNeed
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.predicate import All, Answers, Either, Fact, OnEvery, Predicate, Test
 from fournines.blueprint.requests import FileFacts, Run
+from fournines.blueprint.scripts import script
 from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Gate, On, Service, Step, restart_of, start_of
 from fournines.cluster.certificates import QuorumCertificates
@@ -21,7 +22,6 @@ from fournines.cluster.topology import Cluster
 from fournines.formats.corosync import Section
 from fournines.formats.document import Scalar
 from fournines.layers.common.layer import Site
-from fournines.layers.common.shipped_library import script
 from fournines.layers.pacemaker import answers, units
 from fournines.layers.pacemaker.answers import ARBITRATOR, CERTIFICATES, DEVICE, QUORUM, Vote
 from fournines.layers.pacemaker.spec import MembershipSpec

@@ -7,11 +7,11 @@ from collections.abc import Collection
 from functools import lru_cache
 
 from fournines.blueprint.files import NodeDirectory, NodeFile
+from fournines.blueprint.scripts import script
 from fournines.cluster.topology import Cluster, Node
 from fournines.formats import cib, corosync
 from fournines.layers.common import resource_agents
 from fournines.layers.common.layer import Site
-from fournines.layers.common.shipped_library import script
 from fournines.layers.pacemaker import arbitrator, configuration, fencing, reach, units, watchdog
 from fournines.layers.pacemaker.fencing import KEY_SECRET as KEY_SECRET
 from fournines.layers.pacemaker.units import COROSYNC_UNIT as COROSYNC_UNIT

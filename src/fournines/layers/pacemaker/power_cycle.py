@@ -14,9 +14,9 @@ from fournines.cluster.wording import proposal
 from fournines.errors import Refused
 from fournines.layers.common.layer import Site
 from fournines.layers.pacemaker import fencing, watchdog
-from fournines.layers.pacemaker.node.fence_test import reason
 from fournines.layers.pacemaker.spec import FencingDevice
 from fournines.layers.pacemaker.units import COROSYNC_UNIT, PACEMAKER_UNIT
+from fournines.on_node.pacemaker.fence_test import reason
 
 # Stopping Corosync first stops Pacemaker, which moves its resources away.
 LEAVE = (Unit("stop", COROSYNC_UNIT, timeout_s=600.0), Run(("sync",), timeout_s=120.0))

@@ -6,12 +6,12 @@ import json
 from dataclasses import replace
 
 from fournines.blueprint.files import NodeDirectory, NodeFile
+from fournines.blueprint.scripts import script
 from fournines.cluster.topology import Node
 from fournines.formats import systemd
 from fournines.layers.common import backends, oslo, resource_agents
 from fournines.layers.common.layer import Site
 from fournines.layers.common.remote_nodes import CONDITION_AGENT, REACH_AGENT
-from fournines.layers.common.shipped_library import library, script
 
 UNIT = "pacemaker_remote.service"
 DROP_IN = f"/etc/systemd/system/{UNIT}.d/fournines.conf"
@@ -56,4 +56,4 @@ def on_controller(site: Site) -> tuple[NodeFile, ...]:
     return (_key(site), NodeFile(_SETTINGS, content, 0o600, secret=True),
             script("pacemaker_remote", BANS), script("pacemaker_remote", RECORDS),
             replace(script("pacemaker_remote", f"{CONDITION_AGENT}.py"), path=CONDITION),
-            *library("openstack_rest", "node_attributes"), *resource_agents.shipped([AGENT, REACH_AGENT]))
+            *resource_agents.shipped([AGENT, REACH_AGENT]))

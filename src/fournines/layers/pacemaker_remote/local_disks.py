@@ -9,14 +9,14 @@ from fournines.blueprint.operation import Work, wait_for
 from fournines.blueprint.preconditions import first_entry, no_entry
 from fournines.blueprint.predicate import All, Fact, FirstKnown, OnEvery
 from fournines.blueprint.requests import JsonValue, Run
+from fournines.blueprint.scripts import run_once
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.steps import Gate, On, Step
 from fournines.findings import Severity
 from fournines.layers.common.layer import Site
-from fournines.layers.common.shipped_library import run_once
 from fournines.layers.pacemaker_remote import health
 from fournines.layers.pacemaker_remote.artifacts import RECORDS
-from fournines.layers.pacemaker_remote.node import keep_disks
+from fournines.on_node.pacemaker_remote import keep_disks
 
 INSTANCES = "/var/lib/nova/instances"
 HELD, KEPT = f"{INSTANCES}/{keep_disks.HELD}", f"{INSTANCES}/{keep_disks.KEPT}"

@@ -10,13 +10,13 @@ from dataclasses import replace
 from ipaddress import IPv4Address
 
 from fournines.blueprint.files import NodeFile
+from fournines.blueprint.scripts import script
 from fournines.cluster.topology import Cluster, Node
 from fournines.distros import Patch
 from fournines.formats import environment, erlang, rabbitmq, systemd
 from fournines.formats.document import Scalar
 from fournines.layers.common import backends, tls
 from fournines.layers.common.layer import Site
-from fournines.layers.common.shipped_library import UNIT_STATUS, library, script
 from fournines.layers.rabbitmq.accounts import site_definitions
 from fournines.layers.rabbitmq.spec import MessagingSpec
 
@@ -39,7 +39,7 @@ EPMD_FILES = (EPMD_DROP_IN,)
 WATCHDOG_UNIT, WATCHDOG = "fournines-broker-guard.service", "/usr/lib/fournines/broker_guard.py"
 WATCHDOG_UNIT_FILE = f"/etc/systemd/system/{WATCHDOG_UNIT}"
 WATCHDOG_QUESTION = "/usr/lib/fournines/broker_guard.erl"
-WATCHDOG_FILES = (WATCHDOG_UNIT_FILE, WATCHDOG, WATCHDOG_QUESTION, UNIT_STATUS)
+WATCHDOG_FILES = (WATCHDOG_UNIT_FILE, WATCHDOG, WATCHDOG_QUESTION)
 IDENTITY = tls.Identity("/etc/rabbitmq/tls", group="rabbitmq", combined=True)
 DISTRIBUTION_TLS = "/etc/rabbitmq/inter_node_tls.config"
 RELAY_UNIT, RELAY_PORT = "fournines-erl-call-relay.service", 25671
@@ -106,7 +106,6 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
         NodeFile(WATCHDOG_UNIT_FILE, systemd.emit(_watchdog_unit(site, node)).encode()),
         script("rabbitmq", WATCHDOG),
         script("rabbitmq", WATCHDOG_QUESTION, 0o644),
-        *library("unit_status"),
         *(_tls_files(site, node) if site.cluster.tls.backends else ()),
     )
 

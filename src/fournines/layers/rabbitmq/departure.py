@@ -8,13 +8,13 @@ from __future__ import annotations
 import json
 import shlex
 from dataclasses import dataclass, replace
-from importlib.resources import files as package_files
 
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.node_names import name_list
 from fournines.blueprint.operation import Work
 from fournines.blueprint.predicate import All, Evaluation, Fact, Not, OnAny, Surely, Test
 from fournines.blueprint.requests import JsonValue, Run, RunInUnit
+from fournines.blueprint.scripts import source
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
 from fournines.blueprint.steps import Step
 from fournines.cluster.topology import COMPUTE
@@ -78,7 +78,7 @@ def forget(site: Site, departure: Departure) -> Work:
     members = departure.split(departure.before.controllers)
     if not members.leaving or site.cluster.pattern("messaging") == "active-passive":
         return Work()
-    question = (package_files("fournines.layers.rabbitmq") / "node" / "placement.erl").read_text("utf-8")
+    question = source("rabbitmq", "placement.erl")
     asked = _ask(site, members.staying, question)
     survive = QueuesSurvive(members.names)
     stopped = (Invariant(f"the former broker of {name} does not run",

@@ -9,7 +9,6 @@ from __future__ import annotations
 import json
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from importlib.resources import files as package_files
 
 from fournines.blueprint.contribution import Invariant, Members
 from fournines.blueprint.predicate import (
@@ -27,6 +26,7 @@ from fournines.blueprint.predicate import (
     unless_false,
 )
 from fournines.blueprint.requests import JsonValue, Run, TcpConnect
+from fournines.blueprint.scripts import source
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
 from fournines.blueprint.unit_active import active
 from fournines.layers.common.layer import Site
@@ -39,7 +39,7 @@ from fournines.layers.rabbitmq.artifacts import (
 )
 
 BROKER, PORT_MAPPER, WATCHDOG = "messaging.broker", "messaging.port_mapper", "messaging.watchdog"
-_QUESTION = (package_files("fournines.layers.rabbitmq") / "node" / "status.erl").read_text(encoding="utf-8")
+_QUESTION = source("rabbitmq", "status.erl")
 
 _ASK_S, _ONE_AT_A_TIME = 5.0, "/run/lock/fournines-broker-questions"
 

@@ -8,12 +8,12 @@ from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.operation import Work
 from fournines.blueprint.predicate import All, Either, Fact, Not, OnAny, Surely
 from fournines.blueprint.requests import FileFacts, JsonValue, RemoveFile, Run, Unit, WriteFile
+from fournines.blueprint.scripts import script
 from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Gate, On, Step
 from fournines.blueprint.unit_active import active
 from fournines.formats import systemd
 from fournines.layers.common.layer import Site
-from fournines.layers.common.shipped_library import script
 from fournines.layers.rabbitmq import artifacts, health
 from fournines.layers.rabbitmq.procedures import RETRIED
 from fournines.layers.rabbitmq.spec import MessagingSpec

@@ -5,9 +5,9 @@ from __future__ import annotations
 import json
 
 from fournines.blueprint.files import NodeFile
+from fournines.blueprint.scripts import script
 from fournines.blueprint.volumes import SharedVolume
 from fournines.formats import systemd
-from fournines.layers.common.shipped_library import library, script
 
 SCRIPT, SETTINGS = "/usr/lib/fournines/shared_disk.py", "/etc/fournines/san.json"
 # Pacemaker starts after this target and stops before it. Units that a node lacks or has disabled are ignored.
@@ -23,4 +23,4 @@ def files(volumes: tuple[SharedVolume, ...]) -> tuple[NodeFile, ...]:
     order = systemd.document({"Unit": {"After": " ".join(PATH_UNITS)}})
     return (NodeFile(SETTINGS, (json.dumps(told, indent=1) + "\n").encode()),
             NodeFile(ORDER, systemd.emit(order).encode()),
-            script("san", SCRIPT), *library("disk_content"))
+            script("san", SCRIPT))

@@ -6,11 +6,11 @@ import hashlib
 import uuid
 
 from fournines.blueprint.files import NodeDirectory, NodeFile
+from fournines.blueprint.scripts import script
 from fournines.cluster.topology import Node
 from fournines.formats import ini, systemd
 from fournines.formats.document import Scalar, notice
 from fournines.layers.common.layer import Site
-from fournines.layers.common.shipped_library import library, script
 from fournines.layers.swift.topology import ROOT, RSYNC_PORT, SERVER_PORTS, Device, Topology
 
 RINGS_SCRIPT, DEVICES_SCRIPT = "/usr/lib/fournines/swift_rings.py", "/usr/lib/fournines/swift_devices.py"
@@ -86,7 +86,7 @@ def files(site: Site, swift: Topology, node: Node) -> tuple[NodeFile, ...]:
     if node in swift.controllers:
         found.append(NodeFile(LAYOUT, swift.layout()))
     if node in swift.storage:
-        found += [script("swift", DEVICES_SCRIPT), *library("disk_content"),
+        found += [script("swift", DEVICES_SCRIPT),
                   *(_mount_unit(site, node, device) for device in swift.devices(node) if device.path)]
         for kind in SERVER_PORTS:
             found += [NodeFile(config_path(kind), ini.emit(_server(site, swift, node, kind)).encode()),

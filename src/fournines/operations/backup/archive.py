@@ -29,8 +29,8 @@ from fournines.cluster.identity import (
 )
 from fournines.durable import flush_directory
 from fournines.errors import FourninesError, Refused
-from fournines.layers.node.archive_writer import FORMAT, HEADER, PIECE_BYTES, SIGNATURE, SUMS
 from fournines.limits import ARCHIVE_MEMBERS, BACKUP_FILES_BYTES, size
+from fournines.on_node.backup.archive_writer import FORMAT, HEADER, PIECE_BYTES, SIGNATURE, SUMS
 from fournines.operations.backup import signing
 
 _PIECE = re.compile(r"data/(.+)\.(\d{6,})")

@@ -16,7 +16,7 @@ from fournines.blueprint.node_names import name_list
 from fournines.distros import ceph as release
 from fournines.errors import Refused
 from fournines.layers.ceph import backup, existing_data, trees
-from fournines.layers.node.data_command import CHUNK_BYTES
+from fournines.on_node.backup.data_command import CHUNK_BYTES
 from fournines.operations.backup.streams import streams
 from fournines.operations.connection import Via
 from fournines.operations.operation import Context, Local, Stage, Steps

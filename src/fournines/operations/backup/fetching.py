@@ -16,8 +16,8 @@ from fournines.cluster.identity import Identity, identity_file, read_identity
 from fournines.durable import flush_directory
 from fournines.errors import FourninesError, NodeError, Refused
 from fournines.layers.backup import copies
-from fournines.layers.node.archive_directory import NAME
 from fournines.limits import TEXT_BYTES
+from fournines.on_node.backup.archive_directory import NAME
 from fournines.operations import signals
 from fournines.operations.backup.archive import read_archive
 from fournines.operations.backup.streams import Streams

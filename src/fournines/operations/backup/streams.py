@@ -1,4 +1,4 @@
-"""Run a command on a node, and stream its input and output. ``layers/node/data_command.py`` is the far end.
+"""Run a command on a node, and stream its input and output. ``data_command.py`` is the far end.
 
 The agent's requests hold their data in memory, so they cannot carry a database.
 """
@@ -13,17 +13,16 @@ from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
+from fournines.blueprint import scripts
 from fournines.blueprint.datasets import Dataset
 from fournines.blueprint.requests import Failed, Run
 from fournines.errors import Interrupted, Refused, RequestFailed, Unreachable
-from fournines.layers.node import data_command
-from fournines.layers.node.data_command import CHUNK_BYTES, READY, frame
+from fournines.on_node.backup.data_command import CHUNK_BYTES, READY, frame
 from fournines.operations.connection import Via, leave, transports_of
 from fournines.operations.context import Notify
 from fournines.operations.operation import Context
 from fournines.transport.channel import Channel, Transport
 from fournines.transport.pipe import send_program
-from fournines.transport.program import program
 
 SILENCE_S = 3600.0   # covers building the index of a large table
 _TICK_S, _NOTICE_S = 0.25, 10.0
@@ -68,8 +67,8 @@ class Streams:
 
         Raises ``NodeError`` or ``Interrupted``. The node kills the command when the connection ends.
         """
-        package, _, module = data_command.__name__.rpartition(".")
-        channel = await send_program(self.transports[node], program(package, module), READY)
+        program = scripts.source("backup", "data_command.py")
+        channel = await send_program(self.transports[node], program.encode(), READY)
         transfer = _Transfer(channel, most_bytes)
         channel.writer.write(frame(json.dumps({"argv": argv, "harmless": harmless}).encode()))
         sending = asyncio.create_task(transfer.send(source or iter(())))

@@ -13,7 +13,7 @@ from fournines.blueprint.requests import FileFacts
 from fournines.engine import os_release
 from fournines.errors import Refused
 from fournines.layers.backup import contents
-from fournines.layers.node.archive_writer import ArchiveWriter, file_name
+from fournines.on_node.backup.archive_writer import ArchiveWriter, file_name
 from fournines.operations.backup import operator_files, signing
 from fournines.operations.backup.archive import Archive, new_archive
 from fournines.operations.backup.progress import refuse_half_loaded

@@ -5,13 +5,13 @@ from __future__ import annotations
 import json
 
 from fournines.blueprint.files import NodeFile
+from fournines.blueprint.scripts import script
 from fournines.blueprint.volumes import Volume, given_to
 from fournines.cluster import connections
 from fournines.cluster.topology import Cluster, Vip
 from fournines.formats import ini, systemd
 from fournines.layers.common.layer import Site
 from fournines.layers.common.resource_agents import shipped
-from fournines.layers.common.shipped_library import script
 from fournines.layers.mariadb.artifacts import (
     ACCOUNTS_SCRIPT,
     ACCOUNTS_SETTINGS,

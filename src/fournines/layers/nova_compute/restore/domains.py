@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from dataclasses import dataclass
 
-from fournines.layers.common.shipped_library import script
+from fournines.blueprint import scripts
 
 COMMAND = ("python3", "-I", "-")
 
@@ -38,7 +38,7 @@ class Domain:
 
 def source() -> str:
     """The standard input of ``COMMAND``."""
-    return script("nova_compute", "list_domains.py").content.decode()
+    return scripts.source("nova_compute", "list_domains.py")
 
 
 def parse(host: str, output: str) -> tuple[Domain, ...]:

@@ -7,11 +7,11 @@ import json
 from fournines.blueprint.contribution import Contribution, Invariant
 from fournines.blueprint.predicate import Fact, FirstKnown
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
+from fournines.blueprint.scripts import script
 from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Gate, On, Step, start_of
 from fournines.findings import Severity
 from fournines.layers.common.layer import Site
-from fournines.layers.common.shipped_library import script
 from fournines.layers.openstack import cloud, health, procedures
 from fournines.layers.openstack.service import ApiRecords, ApiService
 from fournines.layers.openstack.services import chosen

@@ -10,11 +10,11 @@ from urllib.parse import urlsplit
 from fournines.blueprint.contribution import Contribution, Invariant
 from fournines.blueprint.predicate import Evaluation, OnEvery
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
+from fournines.blueprint.scripts import source
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
 from fournines.cluster.topology import Cluster
 from fournines.findings import Severity
 from fournines.layers.common.layer import Site
-from fournines.layers.common.shipped_library import script
 from fournines.layers.openstack import settings
 
 PROBE = "api.outside servers"
@@ -75,7 +75,7 @@ def contribute(site: Site) -> Contribution:
     if not servers:
         return Contribution()
     request = Run((*NODE_PYTHON, "-", str(_REPLY_S), *(server.url for server in servers)),
-                  stdin=script("openstack", "outside_servers.py").content.decode(), timeout_s=20.0)
+                  stdin=source("openstack", "outside_servers.py"), timeout_s=20.0)
     return Contribution(
         probes=(Probe(PROBE, dict.fromkeys(site.controllers, request), parse_problems, costly=True),),
         invariants=tuple(Invariant(str(server), OnEvery(site.controllers, server),

@@ -15,13 +15,13 @@ from fournines.blueprint.files import NodeFile
 from fournines.blueprint.preconditions import precondition
 from fournines.blueprint.predicate import Fact, OnEvery, Test
 from fournines.blueprint.requests import JsonValue, ReadFile, RemoveFile, Run
+from fournines.blueprint.scripts import script
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.steps import Gate, On, Service, Step, restart_of
 from fournines.blueprint.unit_active import active
 from fournines.findings import Severity
 from fournines.formats import systemd
 from fournines.layers.common.layer import Site
-from fournines.layers.common.shipped_library import script
 from fournines.layers.openstack import procedures, settings, units
 
 UNIT, TIMER = "fournines-purge.service", "fournines-purge.timer"

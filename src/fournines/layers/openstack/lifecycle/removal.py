@@ -8,12 +8,12 @@ from dataclasses import dataclass
 
 from fournines.blueprint.operation import Work
 from fournines.blueprint.predicate import Evaluation, OnAny
+from fournines.blueprint.scripts import run_once
 from fournines.blueprint.snapshot import Snapshot
 from fournines.blueprint.steps import Gate, On, Step
 from fournines.cluster.topology import Cluster
 from fournines.layers.common.layer import Site
 from fournines.layers.common.retired_units import retire
-from fournines.layers.common.shipped_library import run_once
 from fournines.layers.openstack import cloud, health, procedures, settings
 from fournines.layers.openstack.services import chosen, keystone
 from fournines.layers.openstack.services.keystone import records

@@ -10,10 +10,10 @@ from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass
 
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
+from fournines.blueprint.scripts import source
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
 from fournines.cluster.topology import COMPUTE
 from fournines.layers.common.layer import Site
-from fournines.layers.common.shipped_library import script
 from fournines.layers.openstack.services.nova.work import COMPUTE_UNIT
 from fournines.layers.openstack.tenant_work.description import Daemon
 
@@ -64,8 +64,8 @@ def jobs_probe(site: Site, suspects: Iterable[Suspects]) -> Probe:
         for daemon in each.daemons:
             for node in each.nodes(site, daemon):
                 units.setdefault(node, set()).add(daemon.unit)
-    source = script("openstack", "daemon_jobs.py").content.decode()
-    requests = {node: Run((*NODE_PYTHON, "-", *sorted(names)), stdin=source, timeout_s=_ASK_S)
+    program = source("openstack", "daemon_jobs.py")
+    requests = {node: Run((*NODE_PYTHON, "-", *sorted(names)), stdin=program, timeout_s=_ASK_S)
                 for node, names in units.items()}
     return Probe(JOBS, requests, lambda reply: json.loads(stdout(reply)))
 

@@ -16,13 +16,13 @@ from fournines.blueprint.steps import Gate, On, Pause, Step, start_of
 from fournines.cluster.topology import COMPUTE
 from fournines.findings import Severity
 from fournines.layers.common.layer import Site
-from fournines.layers.openstack.node.nova_host import HELD, REASON
 from fournines.layers.openstack.services import nova
 from fournines.layers.openstack.services.cinder.work import BACKUP_UNIT
 from fournines.layers.openstack.services.nova import nova_host
 from fournines.layers.openstack.services.nova.work import COMPUTE_UNIT
 from fournines.layers.openstack.tenant_work import facts, watchdog
 from fournines.layers.openstack.tenant_work.facts import AboutWork, WorkFacts
+from fournines.on_node.openstack.nova_host import HELD, REASON
 
 FINISH_S = 3600.0
 _BACKUP_SERVICES = "deleted = 0 AND `binary` = 'cinder-backup'"

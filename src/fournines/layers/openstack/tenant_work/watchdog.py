@@ -8,6 +8,7 @@ from fournines.blueprint.contribution import Contribution, Invariant
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.predicate import Fact, OnEvery
 from fournines.blueprint.requests import Run
+from fournines.blueprint.scripts import script
 from fournines.blueprint.steps import Gate, Service
 from fournines.blueprint.unit_active import active
 from fournines.cluster.topology import Cluster, Node
@@ -16,7 +17,6 @@ from fournines.formats import systemd
 from fournines.layers.common import backends, oslo
 from fournines.layers.common.layer import Site
 from fournines.layers.common.retired_units import retire
-from fournines.layers.common.shipped_library import library, script
 from fournines.layers.openstack import agent_check, procedures, units
 from fournines.layers.openstack.services import chosen
 from fournines.layers.openstack.services.cinder import volume_backends
@@ -29,7 +29,6 @@ SETTINGS = "/etc/fournines/work-watchdog.json"
 DIVERT_UNIT, CINDER_SCRIPT = "fournines-divert-backups@{}.service", "/usr/lib/fournines/cinder_work.py"
 RUNS = "api.work_watchdog"
 _FORMER_UNIT = "fournines-stack-guard.service"
-_MODULES = ("cut_off", "heartbeats", "heat_stacks", "rbd_watchers", "unit_status")
 _SOCKET = "/run/mysqld/mysqld.sock"
 _READY_S, _SETTLE_S = 20.0, 600.0
 
@@ -105,8 +104,7 @@ def _divert_unit(site: Site) -> NodeFile:
 
 def _own_files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     """Those whose change restarts the watchdog."""
-    modules = (file for file in library(*_MODULES) if file.content)
-    return (script("openstack", SCRIPT), *modules,
+    return (script("openstack", SCRIPT),
             NodeFile(SETTINGS, (json.dumps(_settings(site, node), indent=1) + "\n").encode(), 0o600),
             units.companion_file(site, UNIT, "root", "Settles the work of dead controllers",
                                  (SCRIPT, SETTINGS), {"NotifyAccess": "main"}))

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from fournines.blueprint.files import NodeDirectory, NodeFile
+from fournines.blueprint.scripts import script
 from fournines.blueprint.volumes import given_to
 from fournines.cluster.topology import Cluster, Vip
 from fournines.distros import Patch
 from fournines.formats import environment, erlang, rabbitmq, systemd
 from fournines.layers.common.layer import Site
 from fournines.layers.common.resource_agents import shipped
-from fournines.layers.common.shipped_library import script
 from fournines.layers.rabbitmq.artifacts import (
     ADVANCED,
     BROKER_DROP_IN,

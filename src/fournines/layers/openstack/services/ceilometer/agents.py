@@ -13,6 +13,7 @@ from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.predicate import Fact, OnAny, Test
 from fournines.blueprint.requests import JsonValue, Run
+from fournines.blueprint.scripts import launcher, script
 from fournines.blueprint.snapshot import Probe
 from fournines.cluster.topology import Node
 from fournines.distros import Patch
@@ -20,7 +21,6 @@ from fournines.formats import ini, systemd
 from fournines.formats.document import notice
 from fournines.layers.common import oslo
 from fournines.layers.common.layer import Site
-from fournines.layers.common.shipped_library import launcher, script
 from fournines.layers.openstack import settings, units
 from fournines.layers.openstack.service import AgentUser, ApiService
 from fournines.layers.openstack.services.ceilometer import CONFIG, IDENTITY_SECRET

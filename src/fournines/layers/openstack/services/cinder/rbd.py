@@ -12,11 +12,11 @@ from dataclasses import replace
 from fournines.blueprint.contribution import Invariant, RbdClient
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.predicate import Fact, OnAny, Test
+from fournines.blueprint.scripts import script
 from fournines.cluster.topology import Cluster, Node
 from fournines.formats import ini, systemd
 from fournines.layers.common import backends, oslo
 from fournines.layers.common.layer import Site
-from fournines.layers.common.shipped_library import script
 from fournines.layers.openstack import scratch, settings, units, uwsgi
 from fournines.layers.openstack.service import ApiService, Registry
 from fournines.layers.openstack.services import cinder

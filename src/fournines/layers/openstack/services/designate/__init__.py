@@ -11,13 +11,13 @@ from dataclasses import replace
 
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.requests import Run
+from fournines.blueprint.scripts import launcher, script
 from fournines.blueprint.steps import restart_of
 from fournines.cluster.topology import Cluster, Node
 from fournines.formats import ini
 from fournines.formats.document import notice
 from fournines.layers.common import oslo
 from fournines.layers.common.layer import Site
-from fournines.layers.common.shipped_library import launcher, script
 from fournines.layers.openstack import settings, units, uwsgi
 from fournines.layers.openstack.service import ApiRecords, ApiService, Database, Endpoint
 from fournines.layers.openstack.services.designate import bind

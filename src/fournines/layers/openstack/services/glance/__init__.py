@@ -11,13 +11,13 @@ from dataclasses import replace
 
 from fournines.blueprint.files import NodeDirectory, NodeFile
 from fournines.blueprint.requests import Run
+from fournines.blueprint.scripts import script
 from fournines.cluster.topology import Cluster, Node
 from fournines.distros import Patch
 from fournines.formats import ini
 from fournines.layers.common import oslo
 from fournines.layers.common.layer import Site
 from fournines.layers.common.oslo import Section
-from fournines.layers.common.shipped_library import script
 from fournines.layers.openstack import scratch, settings, units, uwsgi
 from fournines.layers.openstack.service import ApiService, Database, Endpoint
 from fournines.layers.openstack.services.glance.work import WORK

@@ -8,12 +8,12 @@ from urllib.parse import urlsplit
 from fournines.blueprint.contribution import Contribution, Invariant
 from fournines.blueprint.predicate import All, Answers, Fact, FirstKnown, Test
 from fournines.blueprint.requests import JsonValue, Request, Run, SendFile
+from fournines.blueprint.scripts import run_once
 from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Gate, On, Step, restart_of
 from fournines.cluster.topology import Node
 from fournines.findings import Severity
 from fournines.layers.common.layer import Site
-from fournines.layers.common.shipped_library import run_once
 from fournines.layers.openstack import active_passive, cloud, procedures, settings
 from fournines.layers.openstack.service import Registry
 from fournines.layers.openstack.services.glance import SERVICE as GLANCE

@@ -6,11 +6,11 @@ from dataclasses import replace
 
 from fournines.blueprint.contribution import RbdClient
 from fournines.blueprint.files import NodeFile
+from fournines.blueprint.scripts import script
 from fournines.cluster.topology import Cluster, Node
 from fournines.formats import ini
 from fournines.layers.common import backends
 from fournines.layers.common.layer import Site
-from fournines.layers.common.shipped_library import script
 from fournines.layers.openstack.service import ApiService
 from fournines.layers.openstack.services import glance
 from fournines.layers.openstack.services.cinder import volume_backends

@@ -8,11 +8,11 @@ from __future__ import annotations
 from fournines.blueprint.contribution import SecretKind, SecretNeed
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.requests import Run
+from fournines.blueprint.scripts import script
 from fournines.cluster.topology import Node
 from fournines.formats import ini
 from fournines.layers.common import oslo
 from fournines.layers.common.layer import Site
-from fournines.layers.common.shipped_library import script
 from fournines.layers.openstack import settings, units, uwsgi
 from fournines.layers.openstack.service import ApiService, Database, Domain, Endpoint, Frontend, Registry
 from fournines.layers.openstack.services.heat.work import WORK

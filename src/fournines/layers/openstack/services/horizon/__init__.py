@@ -12,12 +12,12 @@ from dataclasses import replace
 from fournines.blueprint.contribution import SecretKind, SecretNeed
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.requests import Run
+from fournines.blueprint.scripts import script
 from fournines.cluster.topology import Cluster, Node
 from fournines.distros import advisories
 from fournines.formats import settings_file
 from fournines.layers.common import backends, oslo, tls
 from fournines.layers.common.layer import Site
-from fournines.layers.common.shipped_library import script
 from fournines.layers.openstack import settings, units, uwsgi
 from fournines.layers.openstack.service import ApiService, Database
 from fournines.layers.openstack.services.keystone import openid

@@ -10,13 +10,13 @@ from dataclasses import replace
 from fournines.blueprint.contribution import SecretKind, SecretNeed
 from fournines.blueprint.files import NodeDirectory, NodeFile
 from fournines.blueprint.requests import Run
+from fournines.blueprint.scripts import script
 from fournines.blueprint.steps import restart_of
 from fournines.cluster.fernet import FernetKeys
 from fournines.cluster.topology import Cluster, Node
 from fournines.distros import Patch
 from fournines.formats import ini
 from fournines.layers.common.layer import Site
-from fournines.layers.common.shipped_library import script
 from fournines.layers.openstack import settings, units, uwsgi
 from fournines.layers.openstack.service import ApiService, Database, Endpoint
 from fournines.layers.openstack.services.keystone import ldap, openid

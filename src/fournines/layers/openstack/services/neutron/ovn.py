@@ -9,11 +9,11 @@ from dataclasses import replace
 from typing import Any
 
 from fournines.blueprint.files import NodeFile
+from fournines.blueprint.scripts import script
 from fournines.cluster.topology import Cluster, Node
 from fournines.formats import ini
 from fournines.layers.common import backends, oslo, service_registry
 from fournines.layers.common.layer import Site
-from fournines.layers.common.shipped_library import script
 from fournines.layers.openstack import settings, units, uwsgi
 from fournines.layers.openstack.service import Registry
 from fournines.layers.openstack.services import designate, neutron

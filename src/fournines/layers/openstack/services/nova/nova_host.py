@@ -5,8 +5,8 @@ from __future__ import annotations
 import json
 
 from fournines.blueprint.requests import NODE_PYTHON, Run
+from fournines.blueprint.scripts import script
 from fournines.layers.common.layer import Site
-from fournines.layers.common.shipped_library import script
 from fournines.layers.openstack import cloud
 from fournines.layers.openstack.services import nova
 

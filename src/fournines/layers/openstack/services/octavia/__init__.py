@@ -10,12 +10,12 @@ from dataclasses import replace
 
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.requests import Run
+from fournines.blueprint.scripts import script
 from fournines.cluster.topology import Node
 from fournines.distros import Patch
 from fournines.formats import ini, systemd
 from fournines.layers.common import backends, oslo
 from fournines.layers.common.layer import Site
-from fournines.layers.common.shipped_library import script
 from fournines.layers.openstack import drain, settings, units, uwsgi
 from fournines.layers.openstack.service import ApiService, Database, Endpoint
 from fournines.layers.openstack.services import neutron

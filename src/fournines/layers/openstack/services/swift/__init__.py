@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from fournines.blueprint.files import NodeFile
+from fournines.blueprint.scripts import script
 from fournines.cluster.topology import Node
 from fournines.formats import ini
 from fournines.layers.common import backends, oslo
 from fournines.layers.common.layer import Site
 from fournines.layers.common.oslo import Section
-from fournines.layers.common.shipped_library import script
 from fournines.layers.openstack import settings, units
 from fournines.layers.openstack.service import ApiService, Endpoint
 

@@ -1,1 +1,0 @@
-"""The script that this layer installs on nodes."""

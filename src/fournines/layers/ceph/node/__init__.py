@@ -1,1 +1,0 @@
-"""Scripts that the ceph layer installs on nodes."""

@@ -1,1 +1,0 @@
-"""Scripts that run on the nodes (Bash, standard-library Python), shipped to /usr/lib/fournines/."""

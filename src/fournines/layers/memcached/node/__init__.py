@@ -1,1 +1,0 @@
-"""Scripts that run on the nodes, shipped to /usr/lib/fournines/."""

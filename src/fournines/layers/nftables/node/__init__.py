@@ -1,1 +1,0 @@
-"""Scripts that the firewall layer installs on nodes."""

@@ -1,1 +1,0 @@
-"""Scripts that the compute layer installs on nodes."""

@@ -1,1 +1,0 @@
-"""Scripts that the OVN layer installs on nodes."""

@@ -1,1 +1,0 @@
-"""Scripts that run on the controllers."""

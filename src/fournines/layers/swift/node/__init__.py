@@ -1,1 +1,0 @@
-"""Scripts that the swift layer installs on nodes."""

@@ -1,0 +1,1 @@
+"""What ``layers/backup`` runs on nodes."""

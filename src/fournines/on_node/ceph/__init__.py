@@ -1,0 +1,1 @@
+"""What ``layers/ceph`` runs on nodes."""

@@ -1,0 +1,1 @@
+"""What ``layers/drbd`` runs on nodes."""

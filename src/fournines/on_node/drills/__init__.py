@@ -1,0 +1,1 @@
+"""What drills run on nodes."""

@@ -1,0 +1,1 @@
+"""What ``layers/etcd`` runs on nodes."""

@@ -1,0 +1,1 @@
+"""What ``layers/glusterfs`` runs on nodes."""

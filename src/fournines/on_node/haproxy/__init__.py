@@ -1,0 +1,1 @@
+"""What ``layers/haproxy`` runs on nodes."""

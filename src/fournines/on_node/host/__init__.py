@@ -1,0 +1,1 @@
+"""What ``layers/host`` runs on nodes."""

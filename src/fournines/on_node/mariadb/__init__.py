@@ -1,0 +1,1 @@
+"""What ``layers/mariadb`` runs on nodes."""

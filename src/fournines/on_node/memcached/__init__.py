@@ -1,0 +1,1 @@
+"""What ``layers/memcached`` runs on nodes."""

@@ -1,0 +1,1 @@
+"""What ``layers/nftables`` runs on nodes."""

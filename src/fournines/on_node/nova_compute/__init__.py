@@ -1,0 +1,1 @@
+"""What ``layers/nova_compute`` runs on nodes."""

@@ -1,0 +1,1 @@
+"""What ``layers/openstack`` runs on nodes."""

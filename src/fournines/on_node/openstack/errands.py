@@ -1,0 +1,309 @@
+#!/usr/bin/python3
+"""Synthetic checks of this node's APIs, served to HAProxy as an agent-check.
+
+A health page only shows that a process responds. Real requests also need the database, Keystone and the
+service's keys. So this daemon regularly sends an authenticated request to each API, as an unprivileged user.
+HAProxy connects to ``port`` and sends a service's name, and gets a weight back: ``100%``, or ``0%`` after
+failures (agent-check, section 5.2 of HAProxy's configuration manual).
+
+* Any status below 500 is a success: a refusal comes from a working API.
+* A timeout is not a failure. If all servers are busy, the last one would otherwise get the load of all.
+* Without a token, nothing is checked. A login that keeps failing is reported, unless no Keystone serves.
+* A service with a shared store must also reach the store in time. Its health page does not test that.
+* A web page must have its stylesheet.
+* A draining service (``leave.py``) gets weight 0 until it has restarted and responded, because it accepts
+  connections while it is still loading.
+* On a drained node every service gets weight 0.
+
+Installed as /usr/lib/fournines/errands.py.
+"""
+
+from __future__ import annotations
+
+import http.client
+import json
+import os
+import re
+import stat
+import threading
+import time
+from collections.abc import Mapping
+from concurrent.futures import Future, ThreadPoolExecutor, wait
+from contextlib import suppress
+from dataclasses import dataclass, field
+from email.message import Message
+from pathlib import Path
+from socketserver import StreamRequestHandler, ThreadingTCPServer
+from urllib.parse import urljoin, urlsplit
+
+from fournines.on_node.lib import openstack_rest
+from fournines.on_node.lib.unit_status import UnitStatus
+
+TOKEN_LIVES_S = 1500.0     # Keystone's tokens last an hour
+LOGIN_PAUSE_S = 10.0       # each login costs Keystone a password hash
+ANSWER_S = 10.0
+UNAUTHORIZED, FAILED, UNAVAILABLE = 401, 500, 503
+SUBJECT = "the APIs"
+DRAINED = "/var/lib/fournines/drained"
+STYLESHEET = re.compile(rb'<link [^>]*href="(/[^/"][^"]*\.css)"')
+
+
+@dataclass(frozen=True)
+class Settings:
+    """The content of errands.json."""
+
+    address: str
+    port: int
+    interval_s: float
+    """The pause between checks."""
+    fastinterval_s: float
+    """The pause after a failed check, and while the service drains."""
+    fall: int
+    """The number of consecutive failures that takes a service out."""
+    store_answer_s: float
+    """The timeout for checking a store."""
+    identity: str
+    """Keystone's URL at the VIP."""
+    user: str
+    password: str = field(repr=False)
+    project: str
+    checks: Mapping[str, str]
+    """Each service's URL to GET. ``{user}`` and ``{project}`` stand for the caller's IDs."""
+    stores: Mapping[str, tuple[str, str]] = field(default_factory=dict)
+    """A service's store directory, and the unit that writes there."""
+    marks: Mapping[str, str] = field(default_factory=dict)
+    """Each service's file that exists while it drains."""
+    headers: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
+    """A service's extra HTTP headers."""
+
+    @classmethod
+    def load(cls) -> Settings:
+        """Read the settings from systemd's LoadCredential."""
+        handed = Path(os.environ["CREDENTIALS_DIRECTORY"], "settings")
+        given = json.loads(handed.read_text(encoding="utf-8"))
+        return cls(checks=given.pop("errands"), **given)
+
+
+@dataclass(frozen=True)
+class Token:
+    """``text`` goes into the header. ``user`` and ``project`` are IDs."""
+
+    text: str = field(repr=False)
+    user: str
+    project: str
+
+
+def request(method: str, url: str, headers: Mapping[str, str], body: str | None,
+            timeout_s: float) -> tuple[int, Message, bytes]:
+    """The response's status, headers and body. Raises OSError or HTTPException if there is none."""
+    parts = urlsplit(url)
+    kind = http.client.HTTPSConnection if parts.scheme == "https" else http.client.HTTPConnection
+    connection = kind(parts.hostname or "", parts.port, timeout=timeout_s)
+    try:
+        connection.request(method, parts._replace(scheme="", netloc="").geturl(), body, dict(headers))
+        answer = connection.getresponse()
+        return answer.status, answer.headers, answer.read()
+    finally:
+        connection.close()
+
+
+def missing_stylesheet(url: str, page: bytes) -> str:
+    """Why the first stylesheet of the page at ``url`` does not load, or an empty string."""
+    link = STYLESHEET.search(page)
+    if link is None:
+        return ""
+    stylesheet = urljoin(url, link[1].decode("ascii", "replace"))
+    status, _, _ = request("HEAD", stylesheet, {}, None, ANSWER_S)
+    return "" if status == http.client.OK else f"{stylesheet}: {status}"
+
+
+def trouble(store: str, unit: str) -> str:
+    """Why ``unit`` cannot write to ``store``, or an empty string.
+
+    A volume without quorum still reports its size, but fails other calls. The mount point of an unmounted
+    volume is not writable (see ``images_volume.py``).
+    """
+    try:
+        if not os.stat(store).st_mode & stat.S_IWUSR:
+            return f"{store} is closed to writers, as it is while its volume is not mounted"
+        if not os.statvfs(store).f_bavail:
+            return f"{store} is full"
+    except OSError as error:
+        return str(error)
+    return f"{store} is read-only" if is_read_only(store, mounts_of(unit)) else ""
+
+
+def mounts_of(unit: str) -> str:
+    """The mountinfo of a process of ``unit``, which may have its own mount namespace. Empty if none runs."""
+    for cgroup in Path("/proc").glob("[0-9]*/cgroup"):
+        with suppress(OSError):   # the process has exited
+            if f"/{unit}\n" in cgroup.read_text():
+                return cgroup.with_name("mountinfo").read_text()
+    return ""
+
+
+def is_read_only(path: str, mounts: str) -> bool:
+    """Whether the mount of ``path`` is read-only, or its file system is, as after an I/O error. ``mounts`` is
+    /proc/PID/mountinfo. Of two mounts on one directory, the later one counts."""
+    later_first = [line.split() for line in reversed(mounts.splitlines())]
+    above = [mount for mount in later_first if os.path.commonpath((mount[4], path)) == mount[4]]
+    nearest = max(above, key=lambda mount: len(mount[4]), default=None)
+    return nearest is not None and "ro" in (*nearest[5].split(","), *nearest[-1].split(","))
+
+
+class Store:
+    """A directory that may hang. A hung check cannot be cancelled, so only one runs at a time."""
+
+    def __init__(self, path: str, unit: str, answer_s: float) -> None:
+        self._path, self._unit, self._answer_s = path, unit, answer_s
+        self._thread = ThreadPoolExecutor(1)
+        self._check: Future[str] | None = None
+
+    def trouble(self) -> str:
+        """The result of ``trouble``, or a message if it times out."""
+        if self._check is None or self._check.done():
+            self._check = self._thread.submit(trouble, self._path, self._unit)
+        answered = wait([self._check], self._answer_s).done
+        return self._check.result() if answered else f"{self._path} does not answer"
+
+
+class Account:
+    """The user that runs the checks. ``token`` is None before the first login, and is replaced atomically."""
+
+    def __init__(self, settings: Settings, status: UnitStatus) -> None:
+        self._settings = settings
+        self._status = status
+        self._renew = threading.Event()
+        self.token: Token | None = None
+
+    def refused(self, token: Token) -> None:
+        """Renew a token that a service rejected, as after a change of the password or of Keystone's keys."""
+        if token is self.token:
+            self._renew.set()
+
+    def log_in(self) -> bool:
+        """Get a new token and return whether that worked. The old token is kept on failure."""
+        settings = self._settings
+        try:
+            text, described = openstack_rest.token(settings.identity, settings.user, settings.password,
+                                                   settings.project)
+            self.token = Token(text, described["user"]["id"], described["project"]["id"])
+        except (openstack_rest.Refusal, http.client.HTTPException, ValueError, KeyError) as error:
+            if isinstance(error, openstack_rest.Refusal) and error.status == UNAVAILABLE:
+                self._status.stopped(SUBJECT)
+            else:
+                self._status.failed(SUBJECT, f"{settings.user} cannot log in: {error}")
+            return False
+        self._status.answered(SUBJECT)
+        return True
+
+    def run(self) -> None:
+        """Renew the token until the process ends."""
+        while True:
+            self._renew.clear()
+            renewed = self.log_in()
+            time.sleep(LOGIN_PAUSE_S)
+            if renewed:
+                self._renew.wait(TOKEN_LIVES_S)
+
+
+class ServiceCheck:
+    """The check of one service, which is up until it has failed ``fall`` times in a row."""
+
+    def __init__(self, name: str, url: str, settings: Settings, account: Account) -> None:
+        self._name = name
+        store = settings.stores.get(name)
+        self._store = Store(*store, settings.store_answer_s) if store else None
+        self._mark = settings.marks.get(name, "")
+        self._url = url
+        self._settings = settings
+        self._account = account
+        self._failures = 0
+        self._told = ""
+        self._left = False
+
+    @property
+    def served(self) -> bool:
+        """Whether the service should get requests."""
+        return self._failures < self._settings.fall
+
+    def weight(self) -> str:
+        """The agent-check response."""
+        self._left = self._left or os.path.exists(self._mark)
+        return "100%" if self.served and not self._left and not os.path.exists(DRAINED) else "0%"
+
+    @property
+    def pause_s(self) -> float:
+        """The time until the next check."""
+        return self._settings.fastinterval_s if self._failures or self._left else self._settings.interval_s
+
+    def run_once(self) -> None:
+        """Check once, and log a change of the state or of the reason for a failure."""
+        token = self._account.token
+        if token is None:
+            return
+        url = self._url.format(user=token.user, project=token.project)
+        headers = {**self._settings.headers.get(self._name, {}), "X-Auth-Token": token.text}
+        try:
+            status, _, content = request("GET", url, headers, None, ANSWER_S)
+            problem = f"{url}: {status}" if status >= FAILED else missing_stylesheet(url, content)
+        except TimeoutError:
+            return
+        except (OSError, http.client.HTTPException) as error:
+            self._note(f"{url}: {error!r}")
+        else:
+            self._left = os.path.exists(self._mark)
+            if status == UNAUTHORIZED:
+                self._account.refused(token)
+            self._note(problem or (self._store.trouble() if self._store else ""))
+
+    def _note(self, problem: str) -> None:
+        before = self.served
+        self._failures = self._failures + 1 if problem else 0
+        if self.served is not before or (not self.served and problem != self._told):
+            self._told = problem
+            print(f"{self._name} serves again" if self.served else f"{self._name} does not serve: {problem}",
+                  flush=True)
+
+    def run(self) -> None:
+        """Check until the process ends."""
+        while True:
+            self.run_once()
+            time.sleep(self.pause_s)
+
+
+class Server(ThreadingTCPServer):
+    """One thread per connection."""
+
+    daemon_threads = True
+    allow_reuse_address = True
+    request_queue_size = 128
+
+
+def handler(checks: Mapping[str, ServiceCheck]) -> type[StreamRequestHandler]:
+    """A handler that responds with the named service's weight. An unknown name gets no response."""
+
+    class Handler(StreamRequestHandler):
+        timeout = 5   # a silent client must not hold its thread
+
+        def handle(self) -> None:
+            with suppress(ConnectionError, TimeoutError):   # HAProxy may be reloaded during a check
+                check = checks.get(self.rfile.readline(100).decode("ascii", "replace").strip())
+                if check is not None:
+                    self.wfile.write(f"{check.weight()}\n".encode())
+
+    return Handler
+
+
+def main() -> None:
+    """Run the checks and the server until stopped."""
+    settings = Settings.load()
+    account = Account(settings, UnitStatus())
+    checks = {name: ServiceCheck(name, url, settings, account) for name, url in settings.checks.items()}
+    for run in (account.run, *(check.run for check in checks.values())):
+        threading.Thread(target=run, daemon=True).start()
+    Server((settings.address, settings.port), handler(checks)).serve_forever()
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,1 @@
+"""What ``layers/ovn`` runs on nodes."""

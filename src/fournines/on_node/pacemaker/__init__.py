@@ -1,0 +1,1 @@
+"""What ``layers/pacemaker`` runs on nodes."""

@@ -1,0 +1,1 @@
+"""What ``layers/pacemaker_remote`` runs on nodes."""

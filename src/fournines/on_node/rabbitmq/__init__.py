@@ -1,0 +1,1 @@
+"""What ``layers/rabbitmq`` runs on nodes."""

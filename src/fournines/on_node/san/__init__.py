@@ -1,0 +1,1 @@
+"""What ``layers/san`` runs on nodes."""

@@ -1,0 +1,1 @@
+"""What ``layers/swift`` runs on nodes."""
