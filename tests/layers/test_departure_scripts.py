@@ -10,7 +10,7 @@ import pytest
 
 from fournines.on_node.etcd import etcd_join
 from fournines.on_node.glusterfs import images_bricks
-from fournines.on_node.lib.openstack_rest import Refusal
+from fournines.on_node.lib.rest import ApiError
 from fournines.on_node.openstack import host_records
 
 
@@ -92,7 +92,7 @@ RECORDS = {
 def cloud_with(monkeypatch, changes: list[object], refuses: str = "") -> host_records.Cloud:
     def ask(method: str, url: str, body: object, *_: object) -> tuple[object, object]:
         if url == refuses:
-            raise Refusal(409, "it has instances")
+            raise ApiError(409, "it has instances")
         if method != "GET":
             changes.append((method, url, body))
         return RECORDS.get(url, {"allocations": {"p1": {}, "p2": {}}}), {}
@@ -112,6 +112,6 @@ def test_an_evacuated_instance_keeps_its_allocation_on_its_new_host(monkeypatch)
 
 def test_no_allocation_is_touched_if_nova_keeps_the_compute(monkeypatch) -> None:
     changes: list[object] = []
-    with pytest.raises(Refusal):
+    with pytest.raises(ApiError):
         host_records.delete(cloud_with(monkeypatch, changes, refuses="nova/v2.1/os-services/s1"), "project")
     assert changes == []

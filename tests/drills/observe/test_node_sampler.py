@@ -14,12 +14,15 @@ from pathlib import Path
 import pytest
 
 from drills.made_up import VIP, Namespace
+from fournines.blueprint import scripts
 from fournines.drills.model import groups as group_names
 from fournines.drills.observe.environment import mounts_of, resources_of
 from fournines.drills.observe.quorum_groups import majorities_of
 from fournines.drills.observe.sampling import Session
 from fournines.on_node.drills import node_sampler
 from fournines.operations.context import open_cluster
+
+PROGRAM = scripts.source("drills", "node_sampler.py")
 
 
 @pytest.fixture
@@ -32,7 +35,7 @@ def node(tmp_path: Path) -> Iterator[Namespace]:
 @pytest.fixture
 def sampling(node: Namespace) -> Iterator[subprocess.Popen[bytes]]:
     """A sampler in the namespace, ten times a second."""
-    argv = ["nsenter", f"--net=/run/netns/{node.netns}", sys.executable, "-I", "-S", node_sampler.__file__]
+    argv = ["nsenter", f"--net=/run/netns/{node.netns}", sys.executable, "-IS", "-c", PROGRAM]
     with subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
         assert process.stdin
         assert process.stdout
@@ -92,7 +95,7 @@ def test_a_change_during_a_slow_reading_is_not_dated_before_it(tmp_path: Path) -
     routes, with_vip = tmp_path / "routes", tmp_path / "with-vip"
     os.mkfifo(routes)
     with_vip.write_text(f"|-- {VIP}\n   /32 host LOCAL\n")
-    source = Path(node_sampler.__file__).read_text().replace(node_sampler.ROUTES, str(routes))
+    source = PROGRAM.replace(node_sampler.ROUTES, str(routes))
     argv = [sys.executable, "-I", "-S", "-c", source]
     with subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
         process.stdin.write(json.dumps({"addresses": [str(VIP)], "period_s": 0.1}).encode() + b"\n")

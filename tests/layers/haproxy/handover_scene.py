@@ -89,7 +89,7 @@ def main() -> None:
     stop = threading.Event()
     clients = [threading.Thread(target=client, args=(results, stop), daemon=True) for _ in range(CLIENTS)]
     try:
-        assert handover.wait(lambda: "Uptime" in handover.ask("@1 show info"), time.monotonic() + 30)
+        assert handover.wait_until(lambda: "Uptime" in handover.ask("@1 show info"), 30, 0.01)
         for each in clients:
             each.start()
             time.sleep(TRANSACTION_S / CLIENTS)

@@ -73,7 +73,8 @@ class Router(Namespaces):
         if outside := node.addresses.get("outside"):
             switch.run(f"ip link add {node.name}-out up type veth peer name eth1 netns {self.pid}")
             self.run(f"ip link set eth1 up; ip address add {outside}/24 dev eth1")
-        self.run(" ".join((f"{SCRIPTS}/vip_addresses.py", *artifacts.prepare_command(site, node)[1:])))
+        prepare = artifacts.prepare_command(site, node)[1:]
+        self.run(" ".join((sys.executable, f"{SCRIPTS}/vip_addresses.py", *prepare)))
         configuration, settings = self.folder / "keepalived.conf", self.folder / "witness.json"
         configuration.write_text(re.sub(r"/usr/lib/fournines/\w+", "/usr/bin/true",
                                         artifacts.keepalived_text(site, node)))

@@ -8,61 +8,61 @@ import pytest
 
 from fournines.layers.common.layer import Site
 from fournines.layers.haproxy import LAYER, artifacts, vrrp_quorum
-from fournines.on_node.haproxy.vip_witness import Stance, advert_of, report_of
+from fournines.on_node.haproxy.vip_witness import VirtualRouter, advert_of, report_of
 
 
-def stance_beside(peers: str) -> Stance:
+def router_beside(peers: str) -> VirtualRouter:
     """The state of node a, with one advert per second. Each letter is a peer."""
-    return Stance("internal", "192.0.2.101", 101, {peer: peer for peer in peers}, "a", 1.0)
+    return VirtualRouter("internal", "192.0.2.101", 101, {peer: peer for peer in peers}, "a", 1.0)
 
 
-def holder_beside(peers: str) -> Stance:
+def holder_beside(peers: str) -> VirtualRouter:
     """A holder whose advert at second 0 all peers have confirmed."""
-    stance = stance_beside(peers)
+    router = router_beside(peers)
     for peer in peers:
-        stance.told(peer, {"a": 2.5}, 0)
-    stance.decide(dict.fromkeys(peers, 0), 0, holds=True, informed=True)
-    return stance
+        router.record_report(peer, {"a": 2.5}, 0)
+    router.decide(dict.fromkeys(peers, 0), 0, is_master=True, may_fault=True)
+    return router
 
 
 @pytest.mark.parametrize(("peers", "hearing", "keeps"), [
     ("bc", "b", True), ("bc", "", False), ("bcd", "bc", True), ("bcd", "b", False),
     ("bcde", "bc", True), ("bcde", "b", False)])
 def test_a_holder_needs_a_majority(peers: str, hearing: str, keeps: bool) -> None:
-    stance = holder_beside(peers)
+    router = holder_beside(peers)
     for peer in hearing:
-        stance.told(peer, {"a": 2.5}, 2)
-    stance.decide(dict.fromkeys(peers, 2), 2.5, holds=True, informed=True)
-    assert (not stance.aside) is keeps
+        router.record_report(peer, {"a": 2.5}, 2)
+    router.decide(dict.fromkeys(peers, 2), 2.5, is_master=True, may_fault=True)
+    assert (not router.fault) is keeps
 
 
 def test_a_daemon_that_stalled_itself_does_not_yield() -> None:
-    stance = holder_beside("bc")
-    stance.decide({"b": 0, "c": 0}, 2.9, holds=True, informed=False)
-    assert not stance.aside
+    router = holder_beside("bc")
+    router.decide({"b": 0, "c": 0}, 2.9, is_master=True, may_fault=False)
+    assert not router.fault
 
 
 def test_a_holder_does_not_yield_if_adverts_never_passed() -> None:
-    stance = stance_beside("bc")
-    stance.decide({"b": 9, "c": 9}, 9, holds=True, informed=True)
-    assert not stance.aside
+    router = router_beside("bc")
+    router.decide({"b": 9, "c": 9}, 9, is_master=True, may_fault=True)
+    assert not router.fault
 
 
 def test_the_last_one_takes_part_again_once_the_others_are_forgotten() -> None:
-    stance = stance_beside("bc")
-    stance.decide({"b": 0, "c": 0}, 9, holds=False, informed=True)
-    assert stance.aside == "b and c are not heard"
-    stance.decide({}, 10, holds=False, informed=True)
-    assert not stance.aside
+    router = router_beside("bc")
+    router.decide({"b": 0, "c": 0}, 9, is_master=False, may_fault=True)
+    assert router.fault == "b and c are not heard"
+    router.decide({}, 10, is_master=False, may_fault=True)
+    assert not router.fault
 
 
 @pytest.mark.parametrize(("heard_by_c_s", "aside"), [(0.1, False), (1.0, True)])
 def test_a_backup_yields_only_for_an_advert_that_it_missed(heard_by_c_s: float, aside: bool) -> None:
-    stance = stance_beside("bc")
-    stance.leases["b"] = 2.5
-    stance.told("c", {"b": 2.5}, heard_by_c_s)
-    stance.decide({"b": 0, "c": 2.4}, 2.5, holds=False, informed=True)
-    assert bool(stance.aside) is aside
+    router = router_beside("bc")
+    router.leases["b"] = 2.5
+    router.record_report("c", {"b": 2.5}, heard_by_c_s)
+    router.decide({"b": 0, "c": 2.4}, 2.5, is_master=False, may_fault=True)
+    assert bool(router.fault) is aside
 
 
 @pytest.mark.parametrize(("body", "read"), [

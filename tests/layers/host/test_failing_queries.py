@@ -17,7 +17,7 @@ from drills.servers import RABBITMQ, listens, rabbitmq, until
 from fournines.blueprint.snapshot import Snapshot
 from fournines.layers.host import daemons
 from fournines.on_node.lib import unit_status
-from fournines.on_node.lib.unit_status import UnitStatus
+from fournines.on_node.lib.daemon import UnitStatus
 from fournines.on_node.rabbitmq import broker_guard
 from loopback import free_port
 

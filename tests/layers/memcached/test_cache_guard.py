@@ -11,7 +11,7 @@ from contextlib import contextmanager, suppress
 
 import pytest
 
-from fournines.on_node.lib.unit_status import UnitStatus
+from fournines.on_node.lib.daemon import UnitStatus
 from fournines.on_node.memcached.cache_guard import Watchdog, ask, poll_and_report
 from lab.conftest import eventually
 

@@ -19,7 +19,7 @@ from fournines.drills.model.settings import KeystoneSettings
 from fournines.errors import SecretsError
 from fournines.layers.openstack import health, procedures
 from fournines.layers.openstack.services.keystone import account, records
-from fournines.on_node.lib.openstack_rest import cached_login
+from fournines.on_node.lib.rest import cached_login
 from fournines.on_node.openstack import host_records, synthetic_check
 from fournines.operations.secret_import import keystone_password
 

@@ -14,7 +14,7 @@ import pytest
 
 from fournines.layers.common.layer import Site
 from fournines.layers.openstack import agent_check as rendered
-from fournines.on_node.lib.unit_status import UnitStatus
+from fournines.on_node.lib.daemon import UnitStatus
 from fournines.on_node.openstack import errands as check_script
 from fournines.on_node.openstack.errands import Account, Server, ServiceCheck, Settings, Store
 

@@ -12,9 +12,9 @@ from urllib.parse import parse_qsl, urlsplit
 
 import pytest
 
-from fournines.on_node.lib.openstack_rest import cached_login
+from fournines.on_node.lib.rest import cached_login
 from fournines.on_node.openstack import identity_records
-from fournines.on_node.openstack.identity_records import Refusal, apply, apply_patiently, assigned, heads
+from fournines.on_node.openstack.identity_records import ApiError, apply, apply_patiently, assigned, heads
 
 
 class Keystone(ThreadingHTTPServer):
@@ -159,7 +159,7 @@ def test_a_missing_second_role_is_granted(keystone: Keystone) -> None:
 
 def test_an_error_has_the_url_but_not_the_request_body(keystone: Keystone) -> None:
     asked = {**desired(keystone), "admin": {"user": "admin", "password": "a wrong one", "project": "admin"}}
-    with pytest.raises(Refusal, match=r"POST http://127\.0\.0\.1:\d+/v3/auth/tokens: 401") as caught:
+    with pytest.raises(ApiError, match=r"POST http://127\.0\.0\.1:\d+/v3/auth/tokens: 401") as caught:
         apply(asked)
     assert "a wrong one" not in str(caught.value)
 
@@ -171,14 +171,14 @@ def test_errors_during_a_failover_are_retried(keystone: Keystone, monkeypatch: p
     assert keystone.records["projects"][0]["description"] == "made (1)"
     keystone.records["endpoints"].clear()
     keystone.failures = 4
-    with pytest.raises(Refusal, match="500"):
+    with pytest.raises(ApiError, match="500"):
         apply_patiently(desired(keystone))
 
 
 def test_permanent_errors_are_not_retried(keystone: Keystone, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(identity_records, "PAUSES_S", (3600.0,))
     asked = {**desired(keystone), "admin": {"user": "admin", "password": "a wrong one", "project": "admin"}}
-    with pytest.raises(Refusal, match="401"):
+    with pytest.raises(ApiError, match="401"):
         apply_patiently(asked)
 
 
@@ -199,7 +199,7 @@ def test_the_token_is_reused_between_logins(keystone: Keystone, tmp_path: Path) 
 
 def test_a_refused_connection_is_an_error(tmp_path: Path) -> None:
     login = {"url": "http://127.0.0.1:9", "user": "u", "password": "p", "project": "p"}
-    with pytest.raises(Refusal, match="refused"):
+    with pytest.raises(ApiError, match="refused"):
         cached_login(login, tmp_path / "token")
 
 

@@ -10,9 +10,11 @@ from pathlib import Path
 
 import pytest
 
+from fournines.blueprint import scripts
 from fournines.on_node.pacemaker_remote import keep_disks
 
 EVACUATED, STAYS, FROM_VOLUME = (f"{digit * 8}-aaaa-4bbb-8ccc-{digit * 12}" for digit in "123")
+PROGRAM = scripts.source("pacemaker_remote", "keep_disks.py")
 
 
 def qcow2(base: Path, data: bytes) -> bytes:
@@ -32,7 +34,7 @@ def instances(tmp_path: Path) -> Path:
 
 
 def run(command: str, instances: Path) -> None:
-    subprocess.run([sys.executable, "-I", "-S", keep_disks.__file__, command, instances], check=True)
+    subprocess.run([sys.executable, "-IS", "-c", PROGRAM, command, instances], check=True)
 
 
 def kept(instances: Path) -> dict[tuple[str, str], bytes]:

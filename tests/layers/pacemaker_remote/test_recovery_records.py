@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from fournines.on_node.lib.openstack_rest import Refusal
+from fournines.on_node.lib.rest import ApiError
 from fournines.on_node.pacemaker_remote import recovery_records
 
 REASON, FENCED_AT = "evacuated", 1_700_000_000   # 2023-11-14T22:13:20
@@ -28,7 +28,7 @@ class Apis:
             key = url.partition("?")[0].rpartition("/")[2].removeprefix("os-")
             return {key: self.lists[key]}, {}
         if self.refusals:
-            raise Refusal(self.refusals.pop(0), "refused")
+            raise ApiError(self.refusals.pop(0), "refused")
         self.sent.append((method, url, body))
         return {}, {}
 
@@ -62,7 +62,7 @@ def test_a_compute_is_forced_down_and_reported_once_for_each_fencing(apis):
 
 def test_a_refused_compute_does_not_hold_up_another(apis):
     apis.refusals = [409]
-    with pytest.raises(Refusal):
+    with pytest.raises(ApiError):
         apis.records().report(f"cmp1={FENCED_AT}", f"cmp2={FENCED_AT}")
     assert apis.sent[-1][2]["notification"]["hostname"] == "cmp2"
 

@@ -15,6 +15,7 @@ from fournines.cluster.topology import Cluster, Node
 from fournines.distros import Patch
 from fournines.formats import systemd
 from fournines.formats.document import notice, writable
+from fournines.layers.common.daemon_unit import daemon_unit
 from fournines.layers.common.layer import Site
 from fournines.layers.common.oslo import ACTIVE_PASSIVE
 from fournines.layers.glusterfs.spec import ImagesSpec
@@ -55,7 +56,7 @@ def files(site: Site, spec: ImagesSpec, node: Node) -> tuple[NodeFile, ...]:
         NodeFile(f"/etc/systemd/system/{MOUNT_UNIT}", systemd.emit(mount_unit(site, node)).encode()),
         NodeFile(SETTINGS_FILE, (json.dumps(settings, indent=1) + "\n").encode()),
         script("glusterfs", SCRIPT),
-        *((NodeFile(WATCHDOG_FILES[0], systemd.emit(watchdog_unit(site)).encode()),
+        *((_watchdog_unit(site),
            script("glusterfs", WATCHDOG))
           if node in copies(site.cluster) else ()))
 
@@ -112,14 +113,10 @@ def glusterd_drop_in(site: Site, spec: ImagesSpec) -> systemd.Document:
         "Service": {"Restart": "on-failure", "RestartSec": site.timers.seconds("systemd.restart_delay")}})
 
 
-def watchdog_unit(site: Site) -> systemd.Document:
-    """The brick watchdog's unit."""
-    return systemd.document({
-        "Unit": {"Description": "Restarts glusterd when the process of this node's copy of the images died",
-                 "After": GLUSTERD_UNIT, "StartLimitIntervalSec": 0},
-        "Service": {"ExecStart": systemd.command((WATCHDOG, VOLUME)), "Restart": "always",
-                    "RestartSec": site.timers.seconds("systemd.restart_delay"), "NotifyAccess": "main"},
-        "Install": {"WantedBy": "multi-user.target"}})
+def _watchdog_unit(site: Site) -> NodeFile:
+    """It runs as root, for systemctl."""
+    return daemon_unit(site, WATCHDOG_UNIT, "Restarts glusterd when this node's brick has died",
+                       (WATCHDOG, VOLUME), after=GLUSTERD_UNIT)
 
 
 def mount_unit(site: Site, node: Node) -> systemd.Document:

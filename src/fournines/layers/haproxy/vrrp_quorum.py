@@ -17,6 +17,7 @@ from fournines.blueprint.steps import Gate, Service, restart_of
 from fournines.cluster.timers.vrrp import LEASE_ADVERTS
 from fournines.cluster.topology import Node
 from fournines.formats import systemd
+from fournines.layers.common.daemon_unit import NETWORK, daemon_unit
 from fournines.layers.common.layer import Site
 from fournines.layers.haproxy.artifacts import KEEPALIVED_UNIT
 from fournines.layers.haproxy.health import noted
@@ -41,7 +42,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     if not quorum_vips(site, node):
         return ()
     return (NodeFile(SETTINGS, settings_text(site, node).encode()),
-            NodeFile(_UNIT_FILE, systemd.emit(_unit(site)).encode()), script("haproxy", SCRIPT))
+            _unit(site), script("haproxy", SCRIPT))
 
 
 def settings_text(site: Site, node: Node) -> str:
@@ -64,26 +65,17 @@ def settings_text(site: Site, node: Node) -> str:
     }, indent=2) + "\n"
 
 
-def _unit(site: Site) -> systemd.Document:
+def _unit(site: Site) -> NodeFile:
     """However it ends, its state files are removed, which releases Keepalived. The directory stays, because
     Keepalived watches it."""
-    return systemd.document({
-        "Unit": {"Description": "Makes Keepalived stand aside where a VIP would have two owners",
-                 "Wants": "network-online.target", "After": "network-online.target",
-                 "StartLimitIntervalSec": 0},
-        "Service": {
+    return daemon_unit(
+        site, UNIT, "Puts Keepalived into FAULT where a VIP would have two holders", (SCRIPT, SETTINGS),
+        after=NETWORK, capabilities=("CAP_NET_ADMIN", "CAP_NET_RAW", "CAP_SYS_NICE"), further={
             "Type": "notify",
-            "ExecStart": systemd.command((SCRIPT, SETTINGS)),
             "ExecStopPost": systemd.command(("/usr/bin/find", QUORUM_NOTES, "-type", "f", "-delete")),
             "RuntimeDirectory": QUORUM_NOTES.removeprefix("/run/"), "RuntimeDirectoryPreserve": "yes",
             "WatchdogSec": site.timers.seconds("vrrp.watchdog"), "WatchdogSignal": "SIGKILL",
-            "Restart": "always", "RestartSec": site.timers.seconds("systemd.restart_delay"),
-            "CapabilityBoundingSet": "CAP_NET_ADMIN CAP_NET_RAW CAP_SYS_NICE",
-            "NoNewPrivileges": "yes", "ProtectSystem": "strict",
-            "LimitRTTIME": "1s", "Nice": -20, "OOMScoreAdjust": -500,
-        },
-        "Install": {"WantedBy": "multi-user.target"},
-    })
+            "LimitRTTIME": "1s", "Nice": -20, "OOMScoreAdjust": -500})
 
 
 def services(site: Site) -> tuple[Service, ...]:

@@ -7,7 +7,7 @@ from fournines.blueprint.predicate import Fact, OnEvery
 from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe
 from fournines.layers.host.health import parse_text
-from fournines.on_node.lib.unit_status import CANNOT_QUERY
+from fournines.on_node.lib.daemon import CANNOT_QUERY
 
 PROBE = "host.failing queries"
 NAME = "every daemon of Fournines can query what it watches"

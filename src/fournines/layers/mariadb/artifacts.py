@@ -11,6 +11,7 @@ from fournines.cluster.timers.waits import health_poll_s
 from fournines.cluster.topology import Node
 from fournines.distros import Layout
 from fournines.formats import ini, systemd
+from fournines.layers.common.daemon_unit import NETWORK, daemon_unit
 from fournines.layers.common.layer import Site
 from fournines.layers.mariadb import encryption
 from fournines.layers.mariadb.spec import DatabaseSpec
@@ -54,8 +55,8 @@ def files(site: Site, spec: DatabaseSpec, node: Node) -> tuple[NodeFile, ...]:
         NodeFile(ACCOUNTS_SETTINGS,
                  (json.dumps(accounts_settings(site.distribution.layout), indent=1) + "\n").encode()),
         NodeFile(DROP_IN, systemd.emit(drop_in(site)).encode()),
-        NodeFile(f"/etc/systemd/system/{HEALTH_UNIT}", systemd.emit(health_unit(site)).encode()),
-        NodeFile(f"/etc/systemd/system/{WATCHDOG_UNIT}", systemd.emit(watchdog_unit(site)).encode()),
+        _health_unit(site),
+        _watchdog_unit(site),
         *encryption.files(site, node),
         *(script("mariadb", f"{SCRIPTS}/{name}") for name in SCRIPT_NAMES))
 
@@ -187,40 +188,17 @@ def drop_in(site: Site) -> systemd.Document:
         }})
 
 
-def health_unit(site: Site) -> systemd.Document:
-    """The health endpoint runs unprivileged, always restarts, and has priority on a busy CPU."""
-    return systemd.document({
-        "Unit": {"Description": "Health of this Galera member over HTTP", "After": "network-online.target",
-                 "Wants": "network-online.target", "StartLimitIntervalSec": 0},
-        "Service": {
-            "User": HEALTH_ACCOUNT,
-            "ExecStart": systemd.command([PYTHON, "-u", f"{SCRIPTS}/galera_health.py"]),
-            "Restart": "always",
-            "RestartSec": site.timers.seconds("systemd.restart_delay"),
-            # A late answer is a false alarm that moves every client to another member.
-            "Nice": -10,
-            "NoNewPrivileges": True,
-            "ProtectSystem": "strict",
-            "ProtectHome": True,
-            "PrivateTmp": True,
-            "CapabilityBoundingSet": "",
-            "RestrictAddressFamilies": "AF_UNIX AF_INET AF_INET6",
-        },
-        "Install": {"WantedBy": "multi-user.target"}})
+def _health_unit(site: Site) -> NodeFile:
+    """It has priority on a busy CPU: a late answer is a false alarm that moves every client."""
+    return daemon_unit(site, HEALTH_UNIT, "Health of this Galera member over HTTP",
+                       (PYTHON, f"{SCRIPTS}/galera_health.py"), after=NETWORK,
+                       further={"User": HEALTH_ACCOUNT, "Nice": -10, "PrivateTmp": True})
 
 
-def watchdog_unit(site: Site) -> systemd.Document:
-    """The recovery daemon restarts a member that runs without quorum while the others wait for it."""
-    return systemd.document({
-        "Unit": {"Description": "Return of this Galera member after the loss of quorum", "After": HEALTH_UNIT,
-                 "StartLimitIntervalSec": 0},
-        "Service": {
-            "ExecStart": systemd.command([PYTHON, "-u", f"{SCRIPTS}/galera_start.py", "watch"]),
-            "NotifyAccess": "main",
-            "Restart": "always",
-            "RestartSec": site.timers.seconds("systemd.restart_delay"),
-        },
-        "Install": {"WantedBy": "multi-user.target"}})
+def _watchdog_unit(site: Site) -> NodeFile:
+    """It runs as root, to restart a member that runs without quorum while the others wait for it."""
+    return daemon_unit(site, WATCHDOG_UNIT, "Return of this Galera member after the loss of quorum",
+                       (PYTHON, f"{SCRIPTS}/galera_start.py", "watch"), after=HEALTH_UNIT)
 
 
 def isolation(site: Site) -> dict[str, bool]:

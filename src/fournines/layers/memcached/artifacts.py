@@ -11,6 +11,7 @@ from fournines.cluster.topology import Cluster, Node
 from fournines.formats import systemd
 from fournines.formats.document import Scalar
 from fournines.layers.common import backends, tls
+from fournines.layers.common.daemon_unit import daemon_unit
 from fournines.layers.common.layer import Site
 from fournines.layers.memcached.spec import CacheSpec
 
@@ -56,7 +57,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     return (NodeFile(DROP_IN, systemd.emit(_drop_in(site, node)).encode()),
             script("memcached", STATS_SCRIPT),
             *(_identity(site).files(site, node) if site.cluster.tls.backends else ()),
-            *((NodeFile(WATCHDOG_FILES[0], systemd.emit(_watchdog_unit(site, node)).encode()),
+            *((_watchdog_unit(site, node),
                script("memcached", WATCHDOG)) if guarded(site) else ()))
 
 
@@ -88,14 +89,9 @@ def _listening(site: Site, node: Node) -> tuple[str, ...]:
                                   f"ssl_ca_cert={identity.ca},ssl_verify_mode=2,ssl_session_cache")
 
 
-def _watchdog_unit(site: Site, node: Node) -> systemd.Document:
+def _watchdog_unit(site: Site, node: Node) -> NodeFile:
     """The cache flusher needs no privileges."""
     command = (WATCHDOG, local_address(site.cluster, node), backends.cache_address(site.cluster), PORT,
                str(site.cluster.service_vip.address))
-    return systemd.document({
-        "Unit": {"Description": "Flushes a memcached that may have missed invalidations",
-                 "StartLimitIntervalSec": 0},
-        "Service": {"DynamicUser": True, "ExecStart": systemd.command(command), "Restart": "always",
-                    "RestartSec": site.timers.seconds("systemd.restart_delay"), "CapabilityBoundingSet": "",
-                    "NotifyAccess": "main"},
-        "Install": {"WantedBy": "multi-user.target"}})
+    return daemon_unit(site, WATCHDOG_UNIT, "Flushes a memcached that may have missed invalidations", command,
+                       further={"DynamicUser": True})

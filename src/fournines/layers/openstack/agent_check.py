@@ -12,7 +12,7 @@ from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Gate, Service
 from fournines.blueprint.unit_active import active
 from fournines.cluster.topology import Node
-from fournines.formats import systemd
+from fournines.layers.common.daemon_unit import NETWORK, daemon_unit
 from fournines.layers.common.layer import Site
 from fournines.layers.openstack import drain, settings
 from fournines.layers.openstack.services import chosen
@@ -30,7 +30,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     return (script("openstack", SCRIPT), *drain.files(site),
             NodeFile(SETTINGS, (json.dumps(_settings(site, node), indent=1) + "\n").encode(), 0o600,
                      secret=True),
-            NodeFile(UNIT_FILE, systemd.emit(_unit(site)).encode()))
+            _unit(site))
 
 
 def _settings(site: Site, node: Node) -> dict[str, object]:
@@ -54,27 +54,13 @@ def _settings(site: Site, node: Node) -> dict[str, object]:
     }
 
 
-def _unit(site: Site) -> systemd.Document:
+def _unit(site: Site) -> NodeFile:
     """The daemon runs as a dynamic user, and systemd passes it the settings file as a credential."""
     groups = [service.user for service in chosen(site.cluster) if service.store(site)]
-    return systemd.document({
-        "Unit": {"Description": "Synthetic API checks for HAProxy's agent-check",
-                 "After": "network-online.target", "Wants": "network-online.target",
-                 "StartLimitIntervalSec": 0},
-        "Service": {
-            "DynamicUser": True,
-            # Only the service's group can access its store.
-            **({"SupplementaryGroups": " ".join(groups)} if groups else {}),
-            "LoadCredential": f"settings:{SETTINGS}",
-            "ExecStart": systemd.command((SCRIPT,)),
-            "NotifyAccess": "main",
-            "Restart": "always",
-            "RestartSec": site.timers.seconds("systemd.restart_delay"),
-            "ProtectHome": True,
-            "CapabilityBoundingSet": "",
-            "RestrictAddressFamilies": "AF_UNIX AF_INET AF_INET6",
-        },
-        "Install": {"WantedBy": "multi-user.target"}})
+    return daemon_unit(site, UNIT, "Synthetic API checks for HAProxy's agent-check", (SCRIPT,), after=NETWORK,
+                       further={"DynamicUser": True, "LoadCredential": f"settings:{SETTINGS}",
+                                # Only the service's group can access its store.
+                                **({"SupplementaryGroups": " ".join(groups)} if groups else {})})
 
 
 def service(site: Site, accounts: str) -> Service:

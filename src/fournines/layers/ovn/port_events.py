@@ -10,7 +10,7 @@ from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Gate, Service, start_of
 from fournines.blueprint.unit_active import active
 from fournines.findings import Severity
-from fournines.formats import systemd
+from fournines.layers.common.daemon_unit import daemon_unit
 from fournines.layers.common.layer import Site
 from fournines.layers.ovn.central import DATABASES
 from fournines.layers.ovn.health import raft_nodes
@@ -29,13 +29,8 @@ def files(site: Site) -> tuple[NodeFile, ...]:
     """It runs as root, whom both databases admit on their local sockets."""
     if not _is_needed(site):
         return ()
-    unit = systemd.document({
-        "Unit": {"Description": "Repeats the port events that Neutron or Nova has missed",
-                 "StartLimitIntervalSec": 0},
-        "Service": {"ExecStart": systemd.command((SCRIPT,)), "NotifyAccess": "main", "Restart": "always",
-                    "RestartSec": site.timers.seconds("systemd.restart_delay")},
-        "Install": {"WantedBy": "multi-user.target"}})
-    return (NodeFile(_UNIT_FILE, systemd.emit(unit).encode()), script("ovn", SCRIPT))
+    unit = daemon_unit(site, UNIT, "Repeats the port events that Neutron or Nova has missed", (SCRIPT,))
+    return (unit, script("ovn", SCRIPT))
 
 
 def services(site: Site) -> tuple[Service, ...]:

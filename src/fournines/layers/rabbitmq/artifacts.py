@@ -16,6 +16,7 @@ from fournines.distros import Patch
 from fournines.formats import environment, erlang, rabbitmq, systemd
 from fournines.formats.document import Scalar
 from fournines.layers.common import backends, tls
+from fournines.layers.common.daemon_unit import AS_OTHER_USERS, daemon_unit
 from fournines.layers.common.layer import Site
 from fournines.layers.rabbitmq.accounts import site_definitions
 from fournines.layers.rabbitmq.spec import MessagingSpec
@@ -103,7 +104,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
         *(script("zed", path, 0o644) for path in patches(site)),
         script("rabbitmq", SYNC_QUEUES, 0o644),
         NodeFile(EPMD_DROP_IN, systemd.emit(_epmd_drop_in(node)).encode()),
-        NodeFile(WATCHDOG_UNIT_FILE, systemd.emit(_watchdog_unit(site, node)).encode()),
+        _watchdog_unit(site, node),
         script("rabbitmq", WATCHDOG),
         script("rabbitmq", WATCHDOG_QUESTION, 0o644),
         *(_tls_files(site, node) if site.cluster.tls.backends else ()),
@@ -118,7 +119,7 @@ def _tls_files(site: Site, node: Node) -> tuple[NodeFile, ...]:
         "server": erlang.proplist({**both, "fail_if_no_peer_cert": erlang.boolean(True)}),
         "client": erlang.proplist(both)})
     return (*IDENTITY.files(site, node), NodeFile(DISTRIBUTION_TLS, erlang.emit(options).encode()),
-            NodeFile(RELAY_FILES[0], systemd.emit(_relay_unit(site, node)).encode()),
+            _relay_unit(site, node),
             script("rabbitmq", RELAY))
 
 
@@ -252,25 +253,17 @@ def _epmd_drop_in(node: Node) -> systemd.Document:
     }})
 
 
-def _relay_unit(site: Site, node: Node) -> systemd.Document:
+def _relay_unit(site: Site, node: Node) -> NodeFile:
     command = (RELAY, RELAY_PORT, f"{node.replication}:{DISTRIBUTION_PORT}", IDENTITY.key, IDENTITY.ca)
-    return systemd.document({
-        "Unit": {"Description": "TLS relay from erl_call to the local RabbitMQ", "StartLimitIntervalSec": 0},
-        "Service": {"User": "rabbitmq", "ExecStart": systemd.command(command), "Restart": "always",
-                    "RestartSec": site.timers.seconds("systemd.restart_delay"), "NoNewPrivileges": True,
-                    "CapabilityBoundingSet": ""},
-        "Install": {"WantedBy": "multi-user.target"},
-    })
+    return daemon_unit(site, RELAY_UNIT, "TLS relay from erl_call to the local RabbitMQ", command,
+                       further={"User": "rabbitmq"})
 
 
-def _watchdog_unit(site: Site, node: Node) -> systemd.Document:
-    poll_s = site.timers.seconds("rabbitmq.net_ticktime")
-    return systemd.document({
-        "Unit": {"Description": "RabbitMQ watchdog: restarts a partitioned or stuck broker",
-                 "After": BROKER_UNIT, "StartLimitIntervalSec": 0},
-        "Service": {"ExecStart": systemd.command((WATCHDOG, query_address(site.cluster, node), poll_s,
-                                                  member(node.name), *map(member, site.controllers))),
-                    "NotifyAccess": "main",
-                    "Restart": "always", "RestartSec": site.timers.seconds("systemd.restart_delay")},
-        "Install": {"WantedBy": "multi-user.target"},
-    })
+def _watchdog_unit(site: Site, node: Node) -> NodeFile:
+    """It asks as the broker's user, measures the broker's disk, and records in /run that it is full."""
+    poll_s = f"{site.timers.seconds('rabbitmq.net_ticktime'):g}"
+    command = (WATCHDOG, query_address(site.cluster, node), poll_s,
+               member(node.name), *map(member, site.controllers))
+    return daemon_unit(site, WATCHDOG_UNIT, "RabbitMQ watchdog: restarts a partitioned or stuck broker",
+                       command, after=BROKER_UNIT, capabilities=(*AS_OTHER_USERS, "CAP_DAC_READ_SEARCH"),
+                       further={"ReadWritePaths": "/run"})

@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-import os
 import re
 import shutil
-from collections.abc import Collection, Iterator
-from contextlib import contextmanager
+from collections.abc import Collection
+from contextlib import AbstractContextManager
 from pathlib import Path
 from typing import IO
 
 from fournines.on_node.backup.archive_writer import SUFFIX
+from fournines.on_node.lib import files
 
 RESERVE_BYTES = 5 << 30
 _WORD = "[A-Za-z0-9][A-Za-z0-9_.-]{0,62}"
@@ -35,24 +35,9 @@ def refuse_full(directory: Path, more_bytes: int) -> None:
         raise Failed(f"{directory} has only {usage.free >> 20} MiB free: free some space, or lower keep")
 
 
-@contextmanager
-def whole_file(path: Path, cluster: str, node: str) -> Iterator[IO[bytes]]:
+def whole_file(path: Path, cluster: str, node: str) -> AbstractContextManager[IO[bytes]]:
     """The file appears complete and on disk, or not at all. The next run replaces what a killed one left."""
-    partial = path.with_name(f".{cluster}-{node}.partial")
-    partial.unlink(missing_ok=True)
-    try:
-        with partial.open("xb") as file:
-            yield file
-            file.flush()
-            os.fsync(file.fileno())
-        partial.replace(path)
-    finally:
-        partial.unlink(missing_ok=True)
-    directory = os.open(path.parent, os.O_RDONLY)
-    try:
-        os.fsync(directory)   # before older archives are removed
-    finally:
-        os.close(directory)
+    return files.replacing(path, 0o600, draft=f".{cluster}-{node}.partial")
 
 
 def prune(newest: Path, cluster: str, node: str, keep: int, spared: Collection[str] = ()) -> None:

@@ -23,6 +23,7 @@ from typing import IO, Any
 from fournines.on_node.backup import data_command
 from fournines.on_node.backup.archive_directory import Failed, prune, refuse_full, whole_file
 from fournines.on_node.backup.archive_writer import ArchiveWriter, file_name
+from fournines.on_node.lib import commands, files
 
 NETWORK_FILE_SYSTEMS = ("nfs", "nfs4", "cifs", "smb3", "ceph", "fuse.ceph-fuse", "fuse.sshfs")
 
@@ -92,8 +93,8 @@ def run_copy(path: Path, copy: Sequence[str]) -> str:
 
 def is_remote(directory: Path) -> bool:
     """An unmounted directory is on the controller's own disk. An automounter's entry is listed first."""
-    kinds = subprocess.run(("findmnt", "--noheadings", "--output=FSTYPE", "--target", str(directory)),
-                           capture_output=True, text=True, check=False).stdout.split()
+    kinds = commands.run("findmnt", "--noheadings", "--output=FSTYPE", "--target", directory,
+                         check=False).split()
     return bool(kinds) and kinds[-1] in NETWORK_FILE_SYSTEMS
 
 
@@ -126,9 +127,7 @@ def back_up(settings: dict[str, Any], at_s: float) -> None:
     problem = run_copy(path, copy) if copy else ""
     has_left = any(sent) or bool(copy and not problem) or is_remote(directory)
     if has_left:
-        draft = Path(f"{record}.new")
-        draft.write_text(f"{int(at_s)} {path.name}\n")
-        draft.replace(record)
+        files.write(record, f"{int(at_s)} {path.name}\n")
     prune(path, cluster, settings["node"], settings["keep"],
           spared=record.read_text().split()[1:] if record.exists() else ())
     if problem or not has_left:

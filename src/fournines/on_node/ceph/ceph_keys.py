@@ -11,12 +11,13 @@ Source: Ceph's "Upgrading and Rotating CephX Keys". Installed as /usr/lib/fourni
 from __future__ import annotations
 
 import json
-import os
-import shutil
+import pwd
 import sys
 from pathlib import Path
 
-from fournines.on_node.lib.disk_content import Refused, tool
+from fournines.on_node.lib import files
+from fournines.on_node.lib.commands import run
+from fournines.on_node.lib.errors import Refused
 
 DATA = Path("/var/lib/ceph")
 TIMEOUT_S = 300.0
@@ -26,28 +27,22 @@ HISTORY = ("ceph_version_when_created", "created_at")
 
 def write_secret(path: Path, text: str) -> None:
     """Replace the file in one step."""
-    draft = path.with_name(f"{path.name}.draft")
-    draft.touch(0o600)
-    shutil.chown(draft, "ceph", "ceph")
-    with draft.open("w") as file:
-        file.write(text)
-        file.flush()
-        os.fsync(file.fileno())
-    draft.rename(path)
+    user = pwd.getpwnam("ceph")
+    files.write(path, text, 0o600, owner=(user.pw_uid, user.pw_gid))
 
 
 def manager(name: str) -> None:
     """The key has the best type that this node's release knows."""
-    keyring, key = DATA / "mgr" / f"ceph-{name}" / "keyring", tool("ceph-authtool", "--gen-print-key").strip()
+    keyring, key = DATA / "mgr" / f"ceph-{name}" / "keyring", run("ceph-authtool", "--gen-print-key").strip()
     write_secret(keyring, f"[mgr.{name}]\n\tkey = {key}\n{MANAGER_CAPS}")
-    tool("ceph", "auth", "import", "-i", str(keyring))
-    tool("systemctl", "try-restart", f"ceph-mgr@{name}.service", timeout_s=TIMEOUT_S)
+    run("ceph", "auth", "import", "-i", str(keyring))
+    run("systemctl", "try-restart", f"ceph-mgr@{name}.service", timeout_s=TIMEOUT_S)
 
 
 def monitor(name: str) -> None:
     """A monitor falls back on this file when its store has no key, or an outdated one."""
-    write_secret(DATA / "mon" / f"ceph-{name}" / "keyring", tool("ceph", "auth", "get", "mon."))
-    tool("systemctl", "restart", f"ceph-mon@{name}.service", timeout_s=TIMEOUT_S)
+    write_secret(DATA / "mon" / f"ceph-{name}" / "keyring", run("ceph", "auth", "get", "mon."))
+    run("systemctl", "restart", f"ceph-mon@{name}.service", timeout_s=TIMEOUT_S)
 
 
 def osd(number: str, key: str) -> None:
@@ -58,17 +53,17 @@ def osd(number: str, key: str) -> None:
     """
     directory = DATA / "osd" / f"ceph-{number}"
     block, keyfile = ("--dev", str(directory / "block")), directory / "new-key"
-    [label] = json.loads(tool("ceph-bluestore-tool", "show-label", *block)).values()
+    [label] = json.loads(run("ceph-bluestore-tool", "show-label", *block)).values()
     if (label.get("ready"), label.get("whoami")) != ("ready", number):
         raise Refused(f"{directory}/block has no label of osd.{number}")
     write_secret(directory / "mkfs_done", "yes\n")
     write_secret(keyfile, key)
-    tool("ceph-osd", "--id", number, "--mkfs", "--osd-uuid", label["osd_uuid"], "--keyfile", str(keyfile),
+    run("ceph-osd", "--id", number, "--mkfs", "--osd-uuid", label["osd_uuid"], "--keyfile", str(keyfile),
          "--bluestore-fsck-on-mkfs=false", "--no-mon-config", "--setuser", "ceph", "--setgroup", "ceph",
          timeout_s=TIMEOUT_S)
     keyfile.unlink()
     for name in label.keys() & HISTORY:
-        tool("ceph-bluestore-tool", "set-label-key", *block, "--key", name, "--value", label[name])
+        run("ceph-bluestore-tool", "set-label-key", *block, "--key", name, "--value", label[name])
     write_secret(directory / "keyring", f"[osd.{number}]\n\tkey = {key}\n")
 
 

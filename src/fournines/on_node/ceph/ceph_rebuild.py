@@ -18,7 +18,8 @@ from pathlib import Path
 
 from fournines.on_node.ceph import first_monitor
 from fournines.on_node.ceph.osd_volumes import has_lost_db, volumes
-from fournines.on_node.lib.disk_content import Refused, tool
+from fournines.on_node.lib.commands import run
+from fournines.on_node.lib.errors import Refused
 
 DATA = Path("/var/lib/ceph")
 WORK = DATA / "tmp" / "fournines-rebuild"
@@ -39,24 +40,24 @@ def receive_store() -> None:
         shutil.copyfileobj(sys.stdin.buffer, file)
         received = file.tell()
     if received:
-        tool("tar", "--extract", f"--file={WORK}/store.tar", f"--directory={STORE}", timeout_s=TIMEOUT_S)
+        run("tar", "--extract", f"--file={WORK}/store.tar", f"--directory={STORE}", timeout_s=TIMEOUT_S)
 
 
 def blocks(path: Path, fsid: str = "") -> Iterator[Path]:
     """Where BlueStore is: in a file, or in the logical volumes on a device and all those of ``fsid``."""
     if path.is_file():
-        if "ceph_bluestore" in tool("blkid", "--probe", str(path), check=False):
+        if "ceph_bluestore" in run("blkid", "--probe", str(path), check=False):
             yield path
         return
     for volume in volumes():
         if (volume.cluster == fsid or volume.device == str(path.resolve())) and not has_lost_db(volume):
-            tool("lvchange", "--activate", "y", *filter(None, (volume.path, volume.db)))
+            run("lvchange", "--activate", "y", *filter(None, (volume.path, volume.db)))
             yield Path(volume.path)
 
 
 def data_directory(block: Path, fsid: str) -> Path:
     """The OSD's directory. On a reinstalled node it is made again from BlueStore's label."""
-    [label] = json.loads(tool("ceph-bluestore-tool", "show-label", "--dev", str(block))).values()
+    [label] = json.loads(run("ceph-bluestore-tool", "show-label", "--dev", str(block))).values()
     if label.get("ceph_fsid") != fsid:
         raise Refused(f"{block} holds an OSD of Ceph cluster {label.get('ceph_fsid')}, not of {fsid}")
     number = int(label["whoami"])
@@ -64,17 +65,17 @@ def data_directory(block: Path, fsid: str) -> Path:
     if (final / "ready").exists():
         return final
     draft.mkdir(0o750)
-    tool("ceph-bluestore-tool", "prime-osd-dir", "--dev", str(block), "--path", str(draft), "--no-mon-config")
+    run("ceph-bluestore-tool", "prime-osd-dir", "--dev", str(block), "--path", str(draft), "--no-mon-config")
     (draft / "block").symlink_to(block)
     if not (draft / "keyring").exists():   # only ceph-volume puts the key in the label
-        tool("ceph-authtool", "--create-keyring", str(draft / "keyring"), "--gen-key", "-n", f"osd.{number}")
+        run("ceph-authtool", "--create-keyring", str(draft / "keyring"), "--gen-key", "-n", f"osd.{number}")
     if not block.is_file():
         for volume in volumes():
             if volume.db and volume.path == str(block):
                 (draft / "block.db").symlink_to(volume.db)
         return draft   # ceph-volume makes the final one when it activates the OSD
-    tool("chown", "-R", "ceph:ceph", str(draft), str(block))
-    tool("sync", "--file-system", str(draft))
+    run("chown", "-R", "ceph:ceph", str(draft), str(block))
+    run("sync", "--file-system", str(draft))
     return draft.rename(final)
 
 
@@ -82,12 +83,12 @@ def collect(fsid: str, *paths: str) -> None:
     """Pass the store on with this node's additions."""
     for block in dict.fromkeys(each for path in paths for each in blocks(Path(path), fsid)):
         directory = data_directory(block, fsid)
-        tool("ceph-objectstore-tool", "--data-path", str(directory), "--no-mon-config",
+        run("ceph-objectstore-tool", "--data-path", str(directory), "--no-mon-config",
              "--op", "update-mon-db", "--mon-store-path", str(STORE), timeout_s=TIMEOUT_S)
-        tool("ceph-authtool", str(OSD_KEYS), *(() if OSD_KEYS.exists() else ("--create-keyring",)),
+        run("ceph-authtool", str(OSD_KEYS), *(() if OSD_KEYS.exists() else ("--create-keyring",)),
              "--import-keyring", str(directory / "keyring"))
         number = int((directory / "whoami").read_text())
-        tool("ceph-authtool", str(OSD_KEYS), "-n", f"osd.{number}", *OSD_CAPS)
+        run("ceph-authtool", str(OSD_KEYS), "-n", f"osd.{number}", *OSD_CAPS)
     subprocess.run(("tar", "--create", "--file=-", f"--directory={STORE}", "."), check=True)
 
 
@@ -101,17 +102,17 @@ def monitor(fsid: str, name: str, addresses: str, bootstrap_keyring: str) -> Non
     keyring, monmap = WORK / "keyring", str(WORK / "monmap")
     keyring.write_text(Path(bootstrap_keyring).read_text() + first_monitor.new_key() + OSD_KEYS.read_text())
     first_monitor.create_map(monmap, fsid, name, addresses)
-    tool("ceph-monstore-tool", str(STORE), "rebuild", "--", "--keyring", str(keyring), "--monmap", monmap,
+    run("ceph-monstore-tool", str(STORE), "rebuild", "--", "--keyring", str(keyring), "--monmap", monmap,
          timeout_s=TIMEOUT_S)
     # The other files of a monitor's directory come from a new one, whose empty store is replaced.
     made = WORK / "monitor"
-    tool("ceph-mon", "--mkfs", "--id", name, "--mon-data", str(made), "--monmap", monmap,
+    run("ceph-mon", "--mkfs", "--id", name, "--mon-data", str(made), "--monmap", monmap,
          "--keyring", str(keyring), "--log-file", "")
     shutil.rmtree(made / "store.db")
     (STORE / "store.db").rename(made / "store.db")
     (made / "ceph_fsid").write_text(f"{fsid}\n")
-    tool("chown", "-R", "ceph:ceph", str(made))
-    tool("sync", "--file-system", str(made))
+    run("chown", "-R", "ceph:ceph", str(made))
+    run("sync", "--file-system", str(made))
     made.rename(final)
 
 

@@ -16,7 +16,10 @@ from pathlib import Path
 
 from fournines.on_node.ceph import db_volumes, first_monitor
 from fournines.on_node.ceph.osd_volumes import Osd, Volume, enabled, has_lost_db, volumes
-from fournines.on_node.lib.disk_content import Refused, holds, in_use, tool
+from fournines.on_node.lib import files
+from fournines.on_node.lib.commands import run
+from fournines.on_node.lib.disk_content import holds, in_use
+from fournines.on_node.lib.errors import Refused
 
 DATA = Path("/var/lib/ceph")
 SOCKETS = Path("/run/ceph")
@@ -39,22 +42,22 @@ def create_monitor(fsid: str, name: str, addresses: str) -> None:
     final, work = DATA / "mon" / f"ceph-{name}", DATA / "tmp" / "fournines-monitor"
     if final.exists() and any(final.iterdir()):
         raise Refused(f"{final} is not empty: no monitor was created")
-    tool("rm", "-rf", str(work))
+    run("rm", "-rf", str(work))
     work.mkdir(0o700, parents=True)
     monmap, keyring, store = str(work / "monmap"), work / "keyring", work / "store"
     if addresses:
         first_monitor.create_map(monmap, fsid, name, addresses)
     else:
-        tool("ceph", "mon", "getmap", "-o", monmap)
-    own_key = first_monitor.new_key() if addresses else tool("ceph", "auth", "get", "mon.")
+        run("ceph", "mon", "getmap", "-o", monmap)
+    own_key = first_monitor.new_key() if addresses else run("ceph", "auth", "get", "mon.")
     keyring.write_text(ADMIN_KEYRING.read_text() + own_key)
-    tool("ceph-mon", "--mkfs", "--id", name, "--mon-data", str(store), "--monmap", monmap,
+    run("ceph-mon", "--mkfs", "--id", name, "--mon-data", str(store), "--monmap", monmap,
          "--keyring", str(keyring), "--log-file", "")
     (store / "ceph_fsid").write_text(f"{fsid}\n")
-    tool("chown", "-R", "ceph:ceph", str(store))
-    tool("sync", "--file-system", str(store))
+    run("chown", "-R", "ceph:ceph", str(store))
+    run("sync", "--file-system", str(store))
     store.rename(final)
-    tool("rm", "-rf", str(work))
+    run("rm", "-rf", str(work))
 
 
 def _active() -> set[str]:
@@ -81,7 +84,7 @@ def failed_osds(expected: int, active: set[str]) -> list[Osd]:
         return []
     present = {each.osd for each in volumes() if not has_lost_db(each)}.intersection(ours)
     crashing = [osd for osd in sorted(present) if active and osd.number not in active and int(
-        tool("systemctl", "show", "--value", "--property=NRestarts", f"ceph-osd@{osd.number}")) >= CRASHES]
+        run("systemctl", "show", "--value", "--property=NRestarts", f"ceph-osd@{osd.number}")) >= CRASHES]
     return [*(osd for osd in ours if osd not in present and len(present) < expected), *crashing]
 
 
@@ -111,7 +114,7 @@ def _members(fsid: str, found: list[Volume], *, must_know: bool = False) -> tupl
     lost = [osd for osd in enabled() if osd not in {each.osd for each in found}]
     if not lost and all(_is_set_up(each.osd) for each in ours):
         return ours, []
-    listed = tool(*LIST_OSDS, check=must_know)
+    listed = run(*LIST_OSDS, check=must_know)
     return ([each for each in ours if not listed or each.osd.uuid in listed or _is_set_up(each.osd)],
             [osd for osd in lost if not listed or osd.uuid in listed])
 
@@ -200,19 +203,16 @@ def create_file_osd(file: Path, size: int) -> None:
     pending = _pending(file)
     file.parent.mkdir(parents=True, exist_ok=True)
     if not pending.exists():
-        draft = file.with_name(f"{file.name}.draft")
-        draft.touch(0o600)
-        draft.write_text(json.dumps({"cephx_secret": tool("ceph-authtool", "--gen-print-key").strip()}))
-        tool("sync", str(draft))
-        draft.rename(pending)
+        key = run("ceph-authtool", "--gen-print-key").strip()
+        files.write(pending, json.dumps({"cephx_secret": key}), 0o600)
     identity = _uuid_of(pending)
-    number = int(tool("ceph", "--name", "client.bootstrap-osd", "--keyring",
+    number = int(run("ceph", "--name", "client.bootstrap-osd", "--keyring",
                       str(DATA / "bootstrap-osd" / "ceph.keyring"),
                       "osd", "new", identity, "-i", str(pending)))
     directory = DATA / "osd" / f"ceph-{number}"
     if (directory / "ready").exists():
         raise Refused(f"{directory} holds another OSD")
-    tool("rm", "-rf", str(directory), str(file))
+    run("rm", "-rf", str(directory), str(file))
     directory.mkdir(0o750)
     file.touch(0o600)
     os.truncate(file, size)
@@ -220,8 +220,8 @@ def create_file_osd(file: Path, size: int) -> None:
     (directory / "keyring").touch(0o600)
     (directory / "keyring").write_text(
         f"[osd.{number}]\n\tkey = {json.loads(pending.read_text())['cephx_secret']}\n")
-    tool("chown", "-R", "ceph:ceph", str(directory), str(file))
-    tool("ceph-osd", "--id", str(number), "--mkfs", "--osd-uuid", identity, "--no-mon-config",
+    run("chown", "-R", "ceph:ceph", str(directory), str(file))
+    run("ceph-osd", "--id", str(number), "--mkfs", "--osd-uuid", identity, "--no-mon-config",
          "--setuser", "ceph", "--setgroup", "ceph", timeout_s=FORMAT_TIMEOUT_S)
 
 
@@ -300,7 +300,7 @@ def disks(fsid: str, paths: list[str], file_size: int, db: db_volumes.Layout = N
 
 
 def _known_uuids() -> set[str]:
-    return {osd["uuid"] for osd in json.loads(tool(*LIST_OSDS))}
+    return {osd["uuid"] for osd in json.loads(run(*LIST_OSDS))}
 
 
 def shares_nvme_drive(device: str) -> bool:
@@ -319,14 +319,14 @@ def _format(device: str, fsid: str, db: db_volumes.Layout) -> None:
         db_volumes.reclaim(fsid, _known_uuids())
         arguments += ["--block.db", db_volumes.allocate(fsid, db)]
     if shares_nvme_drive(device):
-        tool("vgcreate", "--yes", f"ceph-{os.urandom(16).hex()}", device)
-    tool("ceph-volume", "lvm", "create", "--bluestore", *arguments, timeout_s=FORMAT_TIMEOUT_S)
+        run("vgcreate", "--yes", f"ceph-{os.urandom(16).hex()}", device)
+    run("ceph-volume", "lvm", "create", "--bluestore", *arguments, timeout_s=FORMAT_TIMEOUT_S)
 
 
 def _activate(volume: Volume) -> None:
     """ceph-volume expects an active volume, which it is not if LVM was installed after the boot."""
-    tool("lvchange", "--activate", "y", *filter(None, (volume.path, volume.db)))
-    tool("ceph-volume", "lvm", "activate", "--bluestore", *volume.osd, timeout_s=FORMAT_TIMEOUT_S)
+    run("lvchange", "--activate", "y", *filter(None, (volume.path, volume.db)))
+    run("ceph-volume", "lvm", "activate", "--bluestore", *volume.osd, timeout_s=FORMAT_TIMEOUT_S)
 
 
 def _set_up_existing(fsid: str) -> None:
@@ -335,7 +335,7 @@ def _set_up_existing(fsid: str) -> None:
     ours, lost = _members(fsid, found, must_know=True)
     for osd in set(enabled()).difference(lost, (each.osd for each in found)):
         stop_osd(osd)
-        tool("systemctl", "disable", osd.unit)
+        run("systemctl", "disable", osd.unit)
     for volume in ours:
         if not _is_set_up(volume.osd) and not has_lost_db(volume):
             _activate(volume)
@@ -354,7 +354,7 @@ def create_osds(fsid: str, paths: list[str], file_size: int, db: db_volumes.Layo
                 create_file_osd(Path(path), file_size)
             _pending(Path(path)).unlink(missing_ok=True)
             if directory := osd_on(Path(path)):
-                tool("systemctl", "enable", "--now", _unit(directory))
+                run("systemctl", "enable", "--now", _unit(directory))
         elif state == BLANK:
             _format(path, fsid, db)
 
@@ -362,15 +362,15 @@ def create_osds(fsid: str, paths: list[str], file_size: int, db: db_volumes.Layo
 def stop_osd(osd: Osd) -> None:
     """Stop it and release its disk, but keep the record of it. Its number may be another OSD's by now."""
     directory, unit = DATA / "osd" / f"ceph-{osd.number}", f"ceph-osd@{osd.number}.service"
-    tool("systemctl", "stop", osd.unit, check=False)
+    run("systemctl", "stop", osd.unit, check=False)
     if _text(directory / "fsid") not in ("", osd.uuid):
         return
-    tool("systemctl", "disable", "--runtime", "--now", unit, timeout_s=FORMAT_TIMEOUT_S)
-    tool("systemctl", "reset-failed", unit, check=False)
+    run("systemctl", "disable", "--runtime", "--now", unit, timeout_s=FORMAT_TIMEOUT_S)
+    run("systemctl", "reset-failed", unit, check=False)
     if os.path.ismount(directory):
-        tool("umount", str(directory))
+        run("umount", str(directory))
     for mapping in Path("/dev/mapper").glob(f"*-osd--block--{osd.uuid.replace('-', '--')}"):
-        tool("dmsetup", "remove", "--retry", mapping.name, check=False)
+        run("dmsetup", "remove", "--retry", mapping.name, check=False)
 
 
 def check_db(osd: Osd, fsid: str, device: str, db: db_volumes.Layout) -> None:
@@ -387,7 +387,7 @@ def replace_osd(osd: Osd, fsid: str, device: str, db: db_volumes.Layout = NO_DB)
         _activate(next(each for each in volumes() if each.device == os.path.realpath(device)))
     elif state != PREPARED:
         raise Refused(f"{state}: no OSD was created")
-    tool("systemctl", "disable", osd.unit)
+    run("systemctl", "disable", osd.unit)
 
 
 def main(argv: list[str]) -> int:

@@ -11,7 +11,8 @@ import os
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from fournines.on_node.lib.disk_content import Refused, tool
+from fournines.on_node.lib.commands import run
+from fournines.on_node.lib.errors import Refused
 
 _PREFIX = "osd-db-"
 _METADATA_BYTES = 1 << 20
@@ -28,7 +29,7 @@ class Layout(NamedTuple):
 
 
 def _report(kind: str, fsid: str, fields: str) -> list[dict[str, str]]:
-    printed = tool(f"{kind}s", "--reportformat=json", "--units=b", "--nosuffix",
+    printed = run(f"{kind}s", "--reportformat=json", "--units=b", "--nosuffix",
                    f"--options=vg_name,vg_tags,{fields}")
     return [row for row in json.loads(printed)["report"][0][kind] if _tag(fsid) in row["vg_tags"].split(",")]
 
@@ -49,7 +50,7 @@ def devices(fsid: str) -> set[str]:
 
 def add_device(fsid: str, device: str) -> None:
     """The caller has checked that it is blank."""
-    tool("vgcreate", "--addtag", _tag(fsid), f"ceph-db-{os.urandom(8).hex()}", device)
+    run("vgcreate", "--addtag", _tag(fsid), f"ceph-db-{os.urandom(8).hex()}", device)
 
 
 def _unused(fsid: str, members: set[str]) -> Iterator[dict[str, str]]:
@@ -63,12 +64,12 @@ def reclaim(fsid: str, members: set[str]) -> None:
     """Remove the volumes of purged OSDs and interrupted attempts. ``members`` are the UUIDs of all OSDs that
     the monitors know. LVM refuses a volume that is open."""
     for row in _unused(fsid, members):
-        tool("lvremove", "--yes", f"{row['vg_name']}/{row['lv_name']}")
+        run("lvremove", "--yes", f"{row['vg_name']}/{row['lv_name']}")
 
 
 def check_room(fsid: str, layout: Layout, members: set[str], new_devices: Sequence[str]) -> None:
     """Raises Refused if ``allocate`` would, after ``add_device`` and ``reclaim``. Changes nothing."""
-    sizes = [int(tool("blockdev", "--getsize64", device)) - _METADATA_BYTES for device in new_devices]
+    sizes = [int(run("blockdev", "--getsize64", device)) - _METADATA_BYTES for device in new_devices]
     if all(size < layout.size_bytes for size in sizes):
         _place(fsid, layout, list(_unused(fsid, members)))
 
@@ -77,7 +78,7 @@ def allocate(fsid: str, layout: Layout) -> str:
     """Create a volume on the device with the fewest that has room. Returns GROUP/NAME."""
     group, extents = _place(fsid, layout)
     name = _PREFIX + os.urandom(8).hex()
-    tool("lvcreate", "--yes", "--extents", str(extents), "--name", name, group)
+    run("lvcreate", "--yes", "--extents", str(extents), "--name", name, group)
     return f"{group}/{name}"
 
 

@@ -5,9 +5,7 @@ Standard library only.
 
 from __future__ import annotations
 
-import subprocess
-
-from fournines.on_node.lib.disk_content import TOOL_TIMEOUT_S, tool
+from fournines.on_node.lib.commands import attempt, run
 
 # By default only aes256k is allowed, which Debian's clients do not know.
 CIPHERS = ("--auth-allowed-ciphers=aes,aes256k", "--auth-preferred-cipher=aes",
@@ -16,12 +14,11 @@ CIPHERS = ("--auth-allowed-ciphers=aes,aes256k", "--auth-preferred-cipher=aes",
 
 def create_map(path: str, fsid: str, name: str, addresses: str) -> None:
     """With this monitor as the only one."""
-    usage = subprocess.run(("monmaptool", "--help"), capture_output=True, text=True, check=False,
-                           timeout=TOOL_TIMEOUT_S).stdout
-    tool("monmaptool", "--create", "--fsid", fsid, "--addv", name, addresses,
+    usage = attempt("monmaptool", "--help").stdout
+    run("monmaptool", "--create", "--fsid", fsid, "--addv", name, addresses,
          *(CIPHERS if "--auth-allowed-ciphers" in usage else ()), path)
 
 
 def new_key() -> str:
     """As a section of a keyring."""
-    return f'[mon.]\n\tkey = {tool("ceph-authtool", "--gen-print-key").strip()}\n\tcaps mon = "allow *"\n'
+    return f'[mon.]\n\tkey = {run("ceph-authtool", "--gen-print-key").strip()}\n\tcaps mon = "allow *"\n'

@@ -7,13 +7,15 @@
 from __future__ import annotations
 
 import json
-import subprocess
 import sys
+
+from fournines.on_node.lib.commands import run
+from fournines.on_node.lib.errors import reported
 
 
 def ceph(*words: str) -> str:
     """The output of a command that must succeed."""
-    return subprocess.run(["ceph", *words], check=True, stdout=subprocess.PIPE, text=True, timeout=60).stdout
+    return run("ceph", *words)
 
 
 def main(verb: str, host: str) -> None:
@@ -33,7 +35,5 @@ def main(verb: str, host: str) -> None:
 
 
 if __name__ == "__main__":
-    try:
+    with reported():
         main(*sys.argv[1:])
-    except subprocess.SubprocessError as error:
-        sys.exit(str(error))

@@ -10,7 +10,7 @@ import os
 from pathlib import Path
 from typing import NamedTuple
 
-from fournines.on_node.lib.disk_content import tool
+from fournines.on_node.lib.commands import run
 
 AT_BOOT = Path("/etc/systemd/system/multi-user.target.wants")
 
@@ -43,7 +43,7 @@ class Volume(NamedTuple):
 
 def volumes() -> list[Volume]:
     """Those of every cluster, active or not. LVM leaves out a disk that it cannot read."""
-    report = json.loads(tool("pvs", "--reportformat", "json", "--options", "pv_name,lv_path,lv_tags"))
+    report = json.loads(run("pvs", "--reportformat", "json", "--options", "pv_name,lv_path,lv_tags"))
     found = []
     for row in report["report"][0]["pv"]:
         tags = dict(tag.split("=", 1) for tag in row["lv_tags"].split(",") if "=" in tag)
@@ -56,7 +56,7 @@ def volumes() -> list[Volume]:
 
 def has_lost_db(volume: Volume) -> bool:
     """Without its DB, an OSD can be neither started nor read."""
-    return bool(volume.db) and not tool("lvs", volume.db, check=False)
+    return bool(volume.db) and not run("lvs", volume.db, check=False)
 
 
 def enabled() -> list[Osd]:

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import errno
 import json
-import subprocess
 from collections.abc import Mapping, Sequence
+
+from fournines.on_node.lib import commands
 
 TIMEOUT_S = 20.0
 
@@ -28,7 +29,7 @@ def may_be_open(backends: Mapping[str, Sequence[str]], place: str, name_id: str)
     if not argv:
         return False
     try:
-        done = subprocess.run(argv, capture_output=True, text=True, check=False, timeout=TIMEOUT_S)
-    except subprocess.TimeoutExpired:
+        done = commands.attempt(*argv, timeout_s=TIMEOUT_S)
+    except commands.TimedOut:
         return True
     return not has_no_watchers(done.returncode, done.stdout)

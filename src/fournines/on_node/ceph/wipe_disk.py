@@ -11,21 +11,16 @@ import json
 import os
 import re
 import shutil
-import subprocess
 import sys
 from collections.abc import Iterator
 from typing import Any
 
+from fournines.on_node.lib.commands import attempt, run
+from fournines.on_node.lib.disk_content import BLOCK, offsets
+from fournines.on_node.lib.errors import Refused, reported
+
 LVM_METADATA = 1 << 20
 LVM_RING_START = 4608   # where a version of the metadata continues when it reaches the end
-
-
-def output(*argv: str, check: bool = True) -> str:
-    """Raises OSError with the command's message."""
-    done = subprocess.run(argv, capture_output=True, text=True, stdin=subprocess.DEVNULL, check=False)
-    if check and done.returncode:
-        raise OSError(f"{' '.join(argv)}: {done.stderr.strip()}")
-    return done.stdout
 
 
 def parts(device: str) -> list[dict[str, Any]]:
@@ -35,13 +30,13 @@ def parts(device: str) -> list[dict[str, Any]]:
         for child in entry.get("children", ()):
             yield from walk(child)
 
-    listed = output("lsblk", "--json", "--paths", "--output", "NAME,TYPE,SIZE,SERIAL,MOUNTPOINTS", device)
+    listed = run("lsblk", "--json", "--paths", "--output", "NAME,TYPE,SIZE,SERIAL,MOUNTPOINTS", device)
     return list(walk(json.loads(listed)["blockdevices"][0]))
 
 
 def uses(found: list[dict[str, Any]]) -> Iterator[str]:
     """Why the disk must not be wiped."""
-    fstab = output("findmnt", "--fstab", "--evaluate", "--noheadings", "--output", "SOURCE", check=False)
+    fstab = attempt("findmnt", "--fstab", "--evaluate", "--noheadings", "--output", "SOURCE").stdout
     at_boot = set(map(os.path.realpath, fstab.split()))
     for part in found:
         name, is_child = part["name"], part is not found[0]
@@ -51,10 +46,10 @@ def uses(found: list[dict[str, Any]]) -> Iterator[str]:
             yield f"{name} is in /etc/fstab"
         elif is_child and part["type"] not in ("part", "lvm"):
             yield f"{name} ({part['type']}) is built on it"
-        elif part["type"] == "lvm" and int(output("dmsetup", "info", "-c", "--noheadings", "-oopen", name)):
+        elif part["type"] == "lvm" and int(run("dmsetup", "info", "-c", "--noheadings", "-oopen", name)):
             yield f"{name} is open, as by a running OSD"
         elif shutil.which("pvs"):
-            group = output("pvs", "--noheadings", "--options", "vg_name,pv_count", name, check=False).split()
+            group = attempt("pvs", "--noheadings", "--options", "vg_name,pv_count", name).stdout.split()
             if len(group) == 2 and int(group[1]) > 1:
                 yield f"{name} is one of several disks of the volume group {group[0]}"
 
@@ -78,7 +73,7 @@ def describe(device: str) -> dict[str, object]:
     found = parts(device)
     contents, clusters = [], []
     for name in (part["name"] for part in found if part is found[0] or part["type"] == "part"):
-        kinds = output("wipefs", "--no-act", "--noheadings", "--output", "TYPE", name).split()
+        kinds = run("wipefs", "--no-act", "--noheadings", "--output", "TYPE", name).split()
         osd, cluster = osd_on(name, kinds)
         contents += [f"{osd} of Ceph cluster {cluster}"] if osd else kinds
         clusters += [cluster] if osd else []
@@ -89,31 +84,27 @@ def describe(device: str) -> dict[str, object]:
 
 def wipe(device: str, content: str) -> None:
     """Erase the signatures, and the blocks by which Fournines tells a blank disk. The rest stays readable."""
-    from fournines.on_node.lib.disk_content import BLOCK, offsets
-
     now, found = describe(device), parts(device)
     if now["in_use"] or now["content"] != content:
-        raise OSError(f"{device} was not wiped: {now['in_use'] or 'it is now ' + str(now['content'])}")
+        raise Refused(f"{device} was not wiped: {now['in_use'] or 'it is now ' + str(now['content'])}")
     for part in reversed(found[1:]):
         if part["type"] == "lvm":
-            output("dmsetup", "remove", "--retry", part["name"])
+            run("dmsetup", "remove", "--retry", part["name"])
     # The kernel refuses this while anything that lsblk does not show, such as ZFS, has a part of the disk.
     with open(os.open(device, os.O_WRONLY | os.O_EXCL), "wb") as disk:
         for part in reversed(found):
             if part is found[0] or part["type"] == "part":
-                output("wipefs", "--all", "--force", part["name"])
+                run("wipefs", "--all", "--force", part["name"])
         for offset in offsets(disk.seek(0, os.SEEK_END)):
             os.pwrite(disk.fileno(), bytes(BLOCK), offset)
         os.fsync(disk.fileno())
     if any(part["type"] == "part" for part in found[1:]):
-        output("partx", "--delete", device, check=False)   # udev may have been faster
+        run("partx", "--delete", device, check=False)   # udev may have been faster
 
 
 if __name__ == "__main__":
-    try:
+    with reported():
         if sys.argv[1] == "wipe":
             wipe(*sys.argv[2:])
         else:
             print(json.dumps(describe(sys.argv[2])))
-    except OSError as error:
-        sys.exit(str(error))

@@ -20,22 +20,22 @@ import json
 import re
 import socket
 import sys
-import time
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
+from fournines.on_node.lib import polling
+from fournines.on_node.lib.commands import run
 from fournines.on_node.lib.disk_content import (
     BLOCK,
     Disk,
-    Refused,
     file_system,
     holds,
     in_use,
     make_file_system,
     signatures,
-    tool,
     xfs_bytes,
 )
+from fournines.on_node.lib.errors import Refused
 
 SETTINGS = "/etc/fournines/storage.json"
 STATE = "/proc/drbd"
@@ -105,11 +105,11 @@ def facts_of(name: str, minor: int, disk: str, kernel: dict[int, dict[str, str]]
     if state.get("connection") == "Unconfigured":
         facts["connection"] = ""
     if facts["connection"]:
-        facts["settings"] = settings(tool("drbdsetup", "show", "--show-defaults", name, check=False))
+        facts["settings"] = settings(run("drbdsetup", "show", "--show-defaults", name, check=False))
     try:
         facts["holds"] = "DRBD metadata" if facts["disk"] not in ("", "Diskless") else holds(disk)
         if facts["holds"] == "DRBD metadata":
-            facts["generations"] = found = generations(tool("drbdadm", "get-gi", name, check=False))
+            facts["generations"] = found = generations(run("drbdadm", "get-gi", name, check=False))
             # get-gi fails on a running device that is diskless.
             facts["used"] = (found[0] if found else current_generation(disk)) != JUST_CREATED
         facts["filesystem"] = file_system(disk)
@@ -153,14 +153,14 @@ def create(name: str, disk: str, *, adopt: bool = False) -> None:
         with Disk(disk) as device:
             if xfs_bytes(disk) > capacity(device.size):
                 raise Refused(f"the file system on {disk} leaves no room for metadata: nothing was written")
-        tool("drbdadm", "--", "--force", "create-md", name)
+        run("drbdadm", "--", "--force", "create-md", name)
         return
     if found != "blank":
         raise Refused(f"{disk} holds {found}: nothing was written")
     with Disk(disk) as device:
         is_zero = device.is_zero(READ_S)
     print(f"{disk} is blank: writing DRBD's metadata of {name}")
-    tool("drbdadm", "create-md", name)
+    run("drbdadm", "create-md", name)
     if is_zero:
         ZEROED.mkdir(exist_ok=True)
         (ZEROED / name).write_text(metadata_id(disk))
@@ -190,8 +190,8 @@ def was_zeroed(name: str, disk: str) -> bool:
 
 def up(name: str) -> None:
     """Attach and connect the device."""
-    tool("modprobe", "drbd")
-    tool("drbdadm", "adjust", name)
+    run("modprobe", "drbd")
+    run("drbdadm", "adjust", name)
 
 
 def adjust(name: str, facts: dict[str, object]) -> None:
@@ -200,21 +200,22 @@ def adjust(name: str, facts: dict[str, object]) -> None:
     if facts["connection"] in ("", "StandAlone") or facts["disk"] == "Diskless":
         raise Refused(f"{name} is {facts['connection'] or 'not up'}, its disk {facts['disk'] or 'unknown'}: "
                       "nothing was changed")
-    tool("drbdadm", "adjust", name)
+    run("drbdadm", "adjust", name)
 
 
 def attach(name: str, facts: dict[str, object]) -> None:
     """Attach a blank disk with new metadata. DRBD then fills it from the peer."""
     if facts["disk"] != "Diskless" or facts["used"] or facts["data"]:
         raise Refused(f"the disk of {name} is not a detached, blank one: nothing was changed")
-    tool("drbdadm", "attach", name)
+    run("drbdadm", "attach", name)
 
 
 def once_connected(poll: Callable[[], dict[str, object]], within_s: float = 30.0) -> dict[str, object]:
     """The facts once the replicas are connected, or at the timeout. Busy nodes disconnect briefly."""
-    deadline = time.monotonic() + within_s
-    while (facts := poll())["connection"] in _CONNECTING and time.monotonic() < deadline:
-        time.sleep(0.2)
+    for _ in polling.attempts(within_s, 0.2):
+        facts = poll()
+        if facts["connection"] not in _CONNECTING:
+            break
     return facts
 
 
@@ -233,20 +234,20 @@ def equal(name: str, facts: dict[str, object]) -> None:
     if facts["zeroed"] != "yes":
         raise Refused(f"{name} may hold data here that the peer lacks: nothing was changed")
     print(f"{name} is new on both nodes and holds only zeros")
-    tool("drbdadm", "new-current-uuid", "--clear-bitmap", f"{name}/0")
+    run("drbdadm", "new-current-uuid", "--clear-bitmap", f"{name}/0")
 
 
 def first(name: str, facts: dict[str, object]) -> None:
     """Start the first synchronisation from this replica."""
     refuse_unless_new(name, facts)
     print(f"{name} is new on both nodes: synchronising from this one")
-    tool("drbdadm", "primary", "--force", name)
-    tool("drbdadm", "secondary", name)
+    run("drbdadm", "primary", "--force", name)
+    run("drbdadm", "secondary", name)
 
 
 def format_device(name: str, device: str, kind: str) -> None:
     """Make a file system, after checking again that the device is blank."""
-    tool("drbdadm", "primary", name)
+    run("drbdadm", "primary", name)
     try:
         make_file_system(device, kind)
     finally:
@@ -255,16 +256,7 @@ def format_device(name: str, device: str, kind: str) -> None:
 
 def until_closed(name: str, within_s: float = 10.0) -> None:
     """Demote, with retries, because udev briefly holds a device that was just written."""
-    deadline = time.monotonic() + within_s
-    while True:
-        try:
-            tool("drbdadm", "secondary", name)
-        except Refused:
-            if time.monotonic() > deadline:
-                raise
-            time.sleep(0.2)
-        else:
-            return
+    polling.retried(lambda: run("drbdadm", "secondary", name), within_s, 0.2)
 
 
 def split(name: str, facts: dict[str, object], choice: str) -> None:
@@ -277,10 +269,10 @@ def split(name: str, facts: dict[str, object], choice: str) -> None:
     if choice == "discard":
         if facts["role"] != "Secondary":
             raise Refused(f"{name} is {facts['role']} here: stop what uses it first")
-        tool("drbdadm", "disconnect", name, check=False)
-        tool("drbdadm", "connect", "--discard-my-data", name)
+        run("drbdadm", "disconnect", name, check=False)
+        run("drbdadm", "connect", "--discard-my-data", name)
     else:
-        tool("drbdadm", "connect", name)
+        run("drbdadm", "connect", name)
 
 
 def main(arguments: Sequence[str]) -> None:

@@ -16,7 +16,6 @@ Installed as /usr/lib/fournines/fence_peer.py. Standard library only.
 import json
 import os
 import re
-import subprocess
 import sys
 import syslog
 import time
@@ -25,6 +24,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from xml.etree import ElementTree
 from xml.etree.ElementTree import Element
+
+from fournines.on_node.lib import commands
+from fournines.on_node.lib.errors import Refused
 
 SETTINGS = Path("/etc/fournines/storage.json")
 STATE = Path("/proc/drbd")
@@ -185,7 +187,7 @@ def cib() -> Element | None:
     every copy current."""
     try:
         found = ElementTree.fromstring(tool("cibadmin", "--query", "--local"))  # noqa: S314 - root's own tool
-    except (subprocess.SubprocessError, ElementTree.ParseError):
+    except (Refused, ElementTree.ParseError):
         return None
     return found if found.get("have-quorum") == "1" and found.get("dc-uuid") else None
 
@@ -193,14 +195,14 @@ def cib() -> Element | None:
 def node_answers(peer: str) -> bool:
     try:
         return "ok" in re.findall(r"\w+", tool("crmadmin", f"--timeout={TOOL_S:.0f}s", f"--status={peer}"))
-    except subprocess.SubprocessError:
+    except Refused:
         return False
 
 
 def place(xml: str) -> bool:
     try:
         tool("cibadmin", "--create", "--scope=constraints", f"--xml-text={xml}")
-    except subprocess.SubprocessError:
+    except Refused:
         return False
     return True
 
@@ -210,8 +212,7 @@ def remove(name: str) -> None:
 
 
 def tool(*argv: str) -> str:
-    return subprocess.run(argv, capture_output=True, text=True, stdin=subprocess.DEVNULL, check=True,
-                          timeout=2 * TOOL_S).stdout
+    return commands.run(*argv, timeout_s=2 * TOOL_S)
 
 
 if __name__ == "__main__":

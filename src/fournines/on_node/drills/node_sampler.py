@@ -1,6 +1,6 @@
 """Runs on a node during a drill, and samples its VIPs, volumes and quorum memberships.
 
-It is sent like the agent and never installed. It needs only the standard library of Python 3.9 or newer, and
+It is sent like the agent and never installed. It needs only the standard library, and
 ends with its input. The first input line is JSON: {"addresses": [...], "mounts": {directory: device},
 "period_s": 0.1, "majorities": {group: where}}. In the output, "t" is the node's monotonic clock:
 
@@ -24,10 +24,14 @@ import sys
 import threading
 import time
 
+from fournines.on_node.lib.commands import run
+from fournines.on_node.lib.errors import Refused
+
 READY = b"\n\x00fournines-sampler-ready\x00\n"
 ROUTES, MOUNTS, DRBD = "/proc/net/fib_trie", "/proc/self/mountinfo", "/proc/drbd"
 DATABASE, BROKERS, COROSYNC = "database", "brokers", "corosync"
 STATE_PERIOD_S = 0.5
+BROKER_ENVIRONMENT = {"HOME": "/var/lib/rabbitmq", "PATH": "/usr/bin:/bin"}
 BROKER_PERIOD_S, BROKER_TIMEOUT_S = 1.0, 5   # each query costs about 8 ms of CPU
 # A booting broker may be asked only for its boot state; see on_node/rabbitmq/status.erl.
 # A blank broker is a cluster of one until it has joined, and that is no second majority.
@@ -111,17 +115,15 @@ def view(state: dict[str, object]) -> dict[str, object] | None:
 
 def watch_database(url: str) -> None:
     """Each watcher has its own thread, so that a missing response delays no sample."""
-    import urllib.request  # slow to import, and the first sample must not wait for it
+    from fournines.on_node.lib import rest  # slow to import, and the first sample must not wait for it
 
-    proxies = urllib.request.build_opener(urllib.request.ProxyHandler({}))
     while True:
         try:
-            with proxies.open(url, timeout=STATE_PERIOD_S) as answer:
-                state = json.load(answer)
+            state = json.loads(rest.request("GET", url, {}, timeout_s=STATE_PERIOD_S).content)
             seen = view(state)
             if seen is not None:
                 say({"t": time.monotonic() - float(state["age_s"]), "of": DATABASE, **seen})
-        except (OSError, ValueError, KeyError, TypeError):
+        except (*rest.NO_RESPONSE, ValueError, KeyError, TypeError):
             pass
         time.sleep(STATE_PERIOD_S)
 
@@ -132,12 +134,10 @@ def watch_brokers(address: str) -> None:
             "-fetch_stdout", "-no_result_term", "-e"]
     while True:
         try:
-            members = sorted(subprocess.run(
-                argv, input=BROKER_QUESTION, capture_output=True, text=True, check=True,
-                timeout=BROKER_TIMEOUT_S + 1, user="rabbitmq", group="rabbitmq",
-                env={"HOME": "/var/lib/rabbitmq", "PATH": "/usr/bin:/bin"}).stdout.split())
+            members = sorted(run(*argv, stdin=BROKER_QUESTION, timeout_s=BROKER_TIMEOUT_S + 1,
+                                 user="rabbitmq", env=BROKER_ENVIRONMENT).split())
             say({"t": time.monotonic(), "of": BROKERS, "view": ",".join(members), "members": members})
-        except (subprocess.SubprocessError, OSError):
+        except (Refused, OSError):
             pass
         time.sleep(BROKER_PERIOD_S)
 

@@ -10,11 +10,13 @@ goes into a drop-in below /run, and not into the installed settings. Standard li
 from __future__ import annotations
 
 import json
-import subprocess
 import sys
-import time
 from pathlib import Path
 from typing import Any
+
+from fournines.on_node.lib import polling
+from fournines.on_node.lib.commands import run
+from fournines.on_node.lib.errors import reported
 
 DROP_IN = Path("/run/systemd/system/etcd.service.d/join.conf")
 RETRY_S = 60.0   # etcd refuses a change until all its members have been connected for 5 s
@@ -22,9 +24,7 @@ RETRY_S = 60.0   # etcd refuses a change until all its members have been connect
 
 def members(etcdctl: list[str]) -> list[dict[str, Any]]:
     """A member that has never started has no name."""
-    listed = subprocess.run([*etcdctl, "--write-out=json", "member", "list"], capture_output=True, text=True,
-                            check=True)
-    return list(json.loads(listed.stdout)["members"])
+    return list(json.loads(run(*etcdctl, "--write-out=json", "member", "list"))["members"])
 
 
 def announce(name: str, url: str, etcdctl: list[str]) -> str:
@@ -37,26 +37,19 @@ def announce(name: str, url: str, etcdctl: list[str]) -> str:
                             for each in listed for peer in each["peerURLs"])
         # A member that has lost its log has also forgotten its votes, so it needs a new identity.
         change = ["add", name, f"--peer-urls={url}"] if own is None else ["remove", f"{own['ID']:x}"]
-        subprocess.run([*etcdctl, "member", *change], capture_output=True, text=True, check=True)
+        run(*etcdctl, "member", *change)
 
 
 def main(name: str, url: str, *etcdctl: str) -> None:
-    deadline = time.monotonic() + RETRY_S
-    while True:
-        try:
-            cluster = announce(name, url, list(etcdctl))
-            break
-        except subprocess.CalledProcessError as error:
-            if time.monotonic() > deadline:
-                sys.exit(error.stderr.strip().rpartition("\n")[2])
-            time.sleep(1)
+    cluster = polling.retried(lambda: announce(name, url, list(etcdctl)), RETRY_S, 1)
     settings = DROP_IN.with_suffix(".env")
     DROP_IN.parent.mkdir(parents=True, exist_ok=True)
     settings.write_text(f"ETCD_INITIAL_CLUSTER={cluster}\nETCD_INITIAL_CLUSTER_STATE=existing\n")
     DROP_IN.write_text(f"[Service]\nEnvironmentFile={settings}\n")
-    subprocess.run(["systemctl", "daemon-reload"], check=True)
-    subprocess.run(["systemctl", "restart", "etcd.service"], check=True)
+    run("systemctl", "daemon-reload", timeout_s=None)
+    run("systemctl", "restart", "etcd.service", timeout_s=None)
 
 
 if __name__ == "__main__":
-    main(*sys.argv[1:])
+    with reported():
+        main(*sys.argv[1:])

@@ -12,28 +12,26 @@ Installed as /usr/lib/fournines/copy_guard.py. Standard library only.
 
 from __future__ import annotations
 
-import subprocess
 import sys
-import time
 from contextlib import suppress
 from pathlib import Path
 
-from fournines.on_node.lib.unit_status import UnitStatus
+from fournines.on_node.lib import daemon
+from fournines.on_node.lib.daemon import UnitStatus, log
 
 UNIT, BRICK = "glusterd.service", "glusterfsd"
 DAEMON, BRICKS = Path("/run/glusterd.pid"), Path("/run/gluster/vols")
 SUBJECT = "GlusterFS's processes"
 POLL_S = 2.0
 AGAIN_S = 60.0   # a brick on a broken disk dies after every start
-RESTART_TIMEOUT_S = 700
 
 
-def has_died(daemon: Path, brick: Path) -> bool:
+def has_died(glusterd: Path, brick: Path) -> bool:
     """Whether a brick that the running glusterd started is gone. Both arguments are PID files. An older brick
     does not count, because glusterd starts its own once it has reached a peer."""
     try:
         number = brick.read_text(encoding="ascii").strip()
-        if not number.isdigit() or brick.stat().st_mtime_ns <= daemon.stat().st_mtime_ns:
+        if not number.isdigit() or brick.stat().st_mtime_ns <= glusterd.stat().st_mtime_ns:
             return False
     except FileNotFoundError:
         return False
@@ -43,10 +41,10 @@ def has_died(daemon: Path, brick: Path) -> bool:
         return True
 
 
-def missing_pid_file(daemon: Path, bricks: Path) -> str:
+def missing_pid_file(glusterd: Path, bricks: Path) -> str:
     """Which PID file is not where it is expected, or an empty string. ``bricks`` is the volume's folder."""
-    if not daemon.exists():
-        return f"{daemon} does not exist"
+    if not glusterd.exists():
+        return f"{glusterd} does not exist"
     if any(bricks.glob("*.pid")):
         return ""
     for process in Path("/proc").glob("[0-9]*"):
@@ -57,24 +55,28 @@ def missing_pid_file(daemon: Path, bricks: Path) -> str:
     return ""
 
 
-def main(arguments: list[str]) -> int:
-    """Poll forever. A brick must be dead twice, because glusterd may just be stopping it."""
-    (volume,) = arguments
-    was_dead, status = False, UnitStatus()
-    while True:
-        if missing := missing_pid_file(DAEMON, BRICKS / volume):
-            status.failed(SUBJECT, missing, UNIT)
+class Watchdog:
+    """Watches the brick of one volume."""
+
+    def __init__(self, volume: str) -> None:
+        self._volume, self._status, self._was_dead = volume, UnitStatus(), False
+
+    def poll(self) -> float:
+        """Returns the pause. A brick must be dead twice, because glusterd may just be stopping it."""
+        bricks = BRICKS / self._volume
+        if missing := missing_pid_file(DAEMON, bricks):
+            self._status.failed(SUBJECT, missing, UNIT)
         else:
-            status.answered(SUBJECT)
-        is_dead = any(has_died(DAEMON, brick) for brick in (BRICKS / volume).glob("*.pid"))
-        if is_dead and was_dead:
-            print(f"the brick of {volume} has died: restarting {UNIT}", flush=True)
-            subprocess.run(["systemctl", "try-restart", UNIT], check=False, timeout=RESTART_TIMEOUT_S)
-            time.sleep(AGAIN_S)
-            is_dead = False
-        was_dead = is_dead
-        time.sleep(POLL_S)
+            self._status.answered(SUBJECT)
+        is_dead = any(has_died(DAEMON, brick) for brick in bricks.glob("*.pid"))
+        if not (is_dead and self._was_dead):
+            self._was_dead = is_dead
+            return POLL_S
+        log.warning(f"the brick of {self._volume} has died: restarting {UNIT}")
+        daemon.systemctl("try-restart", UNIT)
+        self._was_dead = False
+        return AGAIN_S
 
 
 if __name__ == "__main__":
-    sys.exit(main(sys.argv[1:]))
+    daemon.run(Watchdog(sys.argv[1]).poll, POLL_S)

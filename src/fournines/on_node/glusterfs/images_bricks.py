@@ -11,10 +11,13 @@ from __future__ import annotations
 
 import re
 import socket
-import subprocess
 import sys
-import time
 from contextlib import suppress
+from functools import partial
+
+from fournines.on_node.lib import polling
+from fournines.on_node.lib.commands import run
+from fournines.on_node.lib.errors import Refused, reported
 
 # A peer that was just probed refuses commands until it is connected to all others. The time counts from the
 # first failure, because a command that was sent to a lost peer fails only when TCP gives up.
@@ -22,17 +25,12 @@ RETRY_S = 60.0
 
 
 def gluster(*words: str) -> str:
-    """The command's output. Ends the script with its error if it keeps failing."""
-    deadline = None
-    while True:
-        done = subprocess.run(["gluster", "--mode=script", *words], capture_output=True, text=True,
-                              check=False)
-        if done.returncode == 0:
-            return done.stdout
-        deadline = deadline or time.monotonic() + RETRY_S
-        if time.monotonic() > deadline:
-            sys.exit(f"gluster {' '.join(words)}: {(done.stderr or done.stdout).strip()}")
-        time.sleep(2)
+    """The command's output. Raises Refused if it keeps failing for ``RETRY_S`` after its first failure."""
+    once = partial(run, "gluster", "--mode=script", *words, timeout_s=None)
+    try:
+        return once()
+    except Refused:
+        return polling.retried(once, RETRY_S, 2)
 
 
 def bricks(volume: str) -> list[str]:
@@ -67,4 +65,5 @@ def keep(volume: str, addresses: list[str]) -> None:
 
 
 if __name__ == "__main__":
-    {"add": add, "keep": keep}[sys.argv[2]](sys.argv[1], sys.argv[3:])
+    with reported():
+        {"add": add, "keep": keep}[sys.argv[2]](sys.argv[1], sys.argv[3:])

@@ -16,9 +16,10 @@ import os
 import pwd
 import re
 import sys
-import time
 from collections.abc import Sequence
 from pathlib import Path
+
+from fournines.on_node.lib import polling
 
 SETTINGS = "/etc/fournines/images.json"
 GLUSTERD = Path("/var/lib/glusterd")
@@ -71,27 +72,22 @@ def in_reach(listed: str) -> int:
 
 def reached(members: int) -> None:
     """Wait for the connections. Peers are listed earlier, but creating a volume fails until then."""
-    import subprocess  # imported late, see ``prepare``
+    from fournines.on_node.lib.commands import attempt  # imported late, see ``prepare``
 
-    deadline = time.monotonic() + REACHED_WITHIN_S
-    while True:
-        listed = subprocess.run(["gluster", "--mode=script", "pool", "list"], check=False, timeout=60,
-                                capture_output=True, text=True).stdout
+    for _ in polling.attempts(REACHED_WITHIN_S, 0.2):
+        listed = attempt("gluster", "--mode=script", "pool", "list").stdout
         if in_reach(listed) >= members:
             return
-        if time.monotonic() > deadline:
-            raise SystemExit(f"fewer than {members} members are connected after {REACHED_WITHIN_S:g} "
-                             f"s:\n{listed}")
-        time.sleep(0.2)
+    raise SystemExit(f"fewer than {members} members are connected after {REACHED_WITHIN_S:g} s:\n{listed}")
 
 
 def prepare(mount: str) -> None:
     """Remove the mount of a dead client. Make the mount point read-only, so that no image is written to this
     node alone while nothing is mounted."""
-    import subprocess  # imported late: facts, which every plan runs, does not need it
+    from fournines.on_node.lib.commands import run  # imported late: every plan runs ``facts``
 
     while is_mounted(mount, Path("/proc/self/mountinfo").read_text(encoding="utf-8")):
-        subprocess.run(["umount", "--lazy", mount], check=True, timeout=30)
+        run("umount", "--lazy", mount, timeout_s=30)
     Path(mount).mkdir(parents=True, exist_ok=True)
     os.chown(mount, 0, 0)
     os.chmod(mount, 0o555)  # noqa: S103 - tighter than usual: only root may write
@@ -99,11 +95,9 @@ def prepare(mount: str) -> None:
 
 def ready(mount: str, owner: str) -> None:
     """Wait for the mount, and give the volume's root to ``owner``."""
-    deadline = time.monotonic() + MOUNTED_WITHIN_S
-    while not is_mounted(mount, Path("/proc/self/mountinfo").read_text(encoding="utf-8")):
-        if time.monotonic() > deadline:
-            raise SystemExit(f"{mount} is not mounted after {MOUNTED_WITHIN_S:g} s")
-        time.sleep(0.1)
+    mounts = Path("/proc/self/mountinfo")
+    if not polling.wait_until(lambda: is_mounted(mount, mounts.read_text("utf-8")), MOUNTED_WITHIN_S, 0.1):
+        raise SystemExit(f"{mount} is not mounted after {MOUNTED_WITHIN_S:g} s")
     account, seen = pwd.getpwnam(owner), os.stat(mount)
     if (seen.st_uid, seen.st_gid, seen.st_mode & 0o7777) != (account.pw_uid, account.pw_gid, 0o750):
         os.chown(mount, account.pw_uid, account.pw_gid)

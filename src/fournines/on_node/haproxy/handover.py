@@ -20,7 +20,6 @@ import os
 import re
 import shutil
 import socket
-import subprocess
 import sys
 import time
 from collections.abc import Callable, Iterable
@@ -28,6 +27,9 @@ from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
+
+from fournines.on_node.lib import commands
+from fournines.on_node.lib.polling import wait_until
 
 MASTER = "/run/haproxy-master.sock"
 TABLE = "inet fournines_handover"
@@ -120,29 +122,20 @@ def nft(table: str = "") -> bool:
     """Replace our table, or remove it."""
     program = shutil.which("nft", path="/usr/sbin:/sbin")
     rules = f"table {TABLE}\ndelete table {TABLE}\n{table}"
-    return program is not None and not subprocess.run([program, "-f", "-"], input=rules, text=True,
-                                                      check=False).returncode
-
-
-def wait(condition: Callable[[], bool], until_s: float) -> bool:
-    """Whether the condition became true before that monotonic time."""
-    while not condition():
-        if time.monotonic() > until_s:
-            return False
-        time.sleep(POLL_S)
-    return True
+    return program is not None and not commands.attempt(program, "-f", "-", stdin=rules).returncode
 
 
 def when_quiet(settings: Settings, flag: str, quiet: Callable[[], bool], move: Callable[[], None]) -> None:
     """Hold clients back, preferably in a lull, and ``move`` once it is ``quiet``."""
     holds_s = [HOLD_S[flag]] * ATTEMPTS + [LONG_HOLD_S] * LONG_ATTEMPTS
     for attempt, hold_s in enumerate(holds_s, 1):
-        wait(quiet, time.monotonic() + LULL_S)
+        wait_until(quiet, LULL_S, POLL_S)
         began_s = time.monotonic()
         try:
             if hold(settings, flag, settings.apis.values()):
                 time.sleep(ARRIVE_S)
-            if (is_over := wait(quiet, began_s + hold_s)) or attempt == len(holds_s):
+            is_over = wait_until(quiet, began_s + hold_s - time.monotonic(), POLL_S)
+            if is_over or attempt == len(holds_s):
                 print(f"attempt {attempt}: moving after {time.monotonic() - began_s:.2f} s"
                       + ("" if is_over else ", with requests still in flight"), flush=True)
                 move()
@@ -183,7 +176,7 @@ def leave_server(settings: Settings, node: str) -> None:
     try:
         when_quiet(settings, "psh", partial(is_quiet, settings), move)
         for name in listeners:
-            if not wait(partial(has_moved, name), time.monotonic() + CHOOSE_S):
+            if not wait_until(partial(has_moved, name), CHOOSE_S, POLL_S):
                 sys.exit(f"no other server of {name} took a connection")
     finally:
         for name in listeners:
@@ -212,9 +205,9 @@ def leave_vips(settings: Settings) -> None:
         hold(settings, "syn", (*settings.apis.values(), *settings.streams.values()), everyone=True)
         for pid, server in streams():
             ask(f"@!{pid} shutdown sessions server {server}")
-        wait(lambda: not streams(), time.monotonic() + CLOSE_S)
+        wait_until(lambda: not streams(), CLOSE_S, POLL_S)
         # It announces that it leaves, so a backup takes over at once. It comes back as a backup itself.
-        subprocess.run(["systemctl", "restart", "keepalived.service"], check=True)
+        commands.run("systemctl", "restart", "keepalived.service", timeout_s=None)
 
     close_connections(int(time.time()) + CLOSING_S)
     try:

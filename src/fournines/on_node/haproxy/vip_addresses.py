@@ -12,9 +12,10 @@ from __future__ import annotations
 
 import json
 import shutil
-import subprocess
 import sys
 from pathlib import Path
+
+from fournines.on_node.lib import commands
 
 INTERFACES = Path("/run/fournines/interfaces")
 STATES = Path("/run/fournines/vrrp")
@@ -24,8 +25,7 @@ IP_TIMEOUT_S = 5
 
 def interfaces_by_address() -> dict[str, list[tuple[str, int]]]:
     """The interfaces and prefix lengths of each IPv4 address."""
-    said = subprocess.run(["ip", "-j", "-4", "address", "show"], check=True, capture_output=True,
-                          timeout=IP_TIMEOUT_S).stdout
+    said = commands.run("ip", "-j", "-4", "address", "show", timeout_s=IP_TIMEOUT_S)
     found: dict[str, list[tuple[str, int]]] = {}
     for interface in json.loads(said):
         for info in interface.get("addr_info", []):
@@ -60,8 +60,9 @@ def release(vips: list[str]) -> int:
     for vip in vips:
         for interface, prefix in known.get(vip, []):
             print(f"removing {vip}/{prefix} from {interface}, where Keepalived left it")
-            removed = subprocess.run(["ip", "address", "del", f"{vip}/{prefix}", "dev", interface],
-                                     check=False, timeout=IP_TIMEOUT_S)
+            removed = commands.attempt("ip", "address", "del", f"{vip}/{prefix}", "dev", interface,
+                                       timeout_s=IP_TIMEOUT_S)
+            sys.stderr.write(removed.stderr)
             stuck |= removed.returncode
     return 1 if stuck else 0
 

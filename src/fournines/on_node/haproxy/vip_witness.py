@@ -28,7 +28,9 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, NoReturn
 
+from fournines.on_node.lib import daemon, files
 from fournines.on_node.lib.addresses import has
+from fournines.on_node.lib.daemon import log
 
 FOLDER = Path("/run/fournines/witness")
 VRRP, ADVERT_V3 = 112, 0x31   # RFC 5798: the IP protocol; version and type
@@ -42,59 +44,71 @@ NEVER = -math.inf
 
 
 @dataclass
-class Stance:
-    """Decides whether this node must yield one VIP. No I/O, and all times are monotonic."""
+class VirtualRouter:
+    """Decides whether this node's VRRP instance must be in FAULT. No I/O, and all times are monotonic.
+
+    A lease is the time for which an advert shows that its sender is the master."""
 
     name: str
     address: str
     router_id: int
     peers: Mapping[str, str]
-    """The names of the other possible holders, by their address in the VIP's network."""
+    """The names of the other possible masters, by their address in the VIP's network."""
     node: str
     advert_s: float
-    leases: dict[str, float] = field(default_factory=dict)    # sender -> expiry of its last advert
-    vouched: dict[str, float] = field(default_factory=dict)   # peer -> expiry of our last advert there
-    elsewhere_s: float = NEVER                                # expiry of another node's advert at any peer
-    confirmed: bool = False
-    aside: str = ""   # the reason for yielding, or empty
-    aside_since_s: float = NEVER
+    leases: dict[str, float] = field(default_factory=dict)
+    """By sender: when the lease of its last advert ends here."""
+    own_leases: dict[str, float] = field(default_factory=dict)
+    """By peer: when the lease of this node's last advert ends there."""
+    other_master_until_s: float = NEVER
+    """When the last lease of another node's adverts ends at any peer."""
+    adverts_pass: bool = False
+    """A peer has received an advert of this node since it became the master."""
+    fault: str = ""
+    """Why the instance must be in FAULT, or empty."""
+    fault_since_s: float = NEVER
 
-    def told(self, peer: str, left_s: Mapping[str, float], now_s: float) -> None:
-        """Record a peer's report: the remaining lease of each node's last advert there."""
-        for holder, lasts_s in left_s.items():
-            if holder == self.node:
-                self.vouched[peer] = max(self.vouched.get(peer, NEVER), now_s + lasts_s)
+    def record_report(self, peer: str, left_s: Mapping[str, float], now_s: float) -> None:
+        """``left_s`` has the remaining lease of each node's last advert at that peer."""
+        for master, lasts_s in left_s.items():
+            if master == self.node:
+                self.own_leases[peer] = max(self.own_leases.get(peer, NEVER), now_s + lasts_s)
             else:
-                self.elsewhere_s = max(self.elsewhere_s, now_s + lasts_s)
+                self.other_master_until_s = max(self.other_master_until_s, now_s + lasts_s)
 
-    def decide(self, heard: Mapping[str, float], now_s: float, *, holds: bool, informed: bool) -> None:
-        """``heard`` has the time of each live peer's last report. A daemon is not ``informed`` just after it
-        started or stalled, and then does not yield."""
+    def decide(self, heard: Mapping[str, float], now_s: float, *, is_master: bool, may_fault: bool) -> None:
+        """``heard`` has the time of each live peer's last report. ``may_fault`` is false just after the
+        daemon started or stalled, when it has missed reports itself."""
         voters = {peer: heard[peer] for peer in self.peers.values() if peer in heard}
-        # If adverts never pass (a firewall), every holder would yield in turn, and none would serve.
-        self.confirmed = self.confirmed and holds and bool(voters)
-        reason = self._as_holder(voters, now_s) if holds else self._as_backup(voters, now_s)
-        if reason and informed and not self.aside:
-            self.aside, self.aside_since_s = reason, now_s
-        elif not reason and now_s >= self.aside_since_s + self.advert_s:   # Keepalived has read it
-            self.aside = ""
+        if not is_master or not voters:
+            self.adverts_pass = False
+        reason = self._as_master(voters, now_s) if is_master else self._as_backup(voters, now_s)
+        if reason and may_fault and not self.fault:
+            self.fault, self.fault_since_s = reason, now_s
+        elif not reason and now_s >= self.fault_since_s + self.advert_s:   # Keepalived has read it
+            self.fault = ""
 
-    def _as_holder(self, voters: Mapping[str, float], now_s: float) -> str:
-        unresponsive = [peer for peer in voters if self.vouched.get(peer, NEVER) <= now_s]
-        self.confirmed = self.confirmed or len(unresponsive) < len(voters)
-        if self.confirmed and self._no_majority_without(unresponsive):
-            return f"{' and '.join(unresponsive)} do not confirm its adverts"
+    def _as_master(self, voters: Mapping[str, float], now_s: float) -> str:
+        unreached = [peer for peer in voters if self.own_leases.get(peer, NEVER) <= now_s]
+        if len(unreached) < len(voters):
+            self.adverts_pass = True
+        # If adverts never pass (a firewall), every master would yield in turn, and none would serve.
+        if self.adverts_pass and self._no_majority_without(unreached):
+            return f"{' and '.join(unreached)} do not confirm its adverts"
         return ""
 
     def _as_backup(self, voters: Mapping[str, float], now_s: float) -> str:
         if any(until_s > now_s for until_s in self.leases.values()):
             return ""
-        # A dead holder's last advert expires at about the same time everywhere. A later expiry means that it
-        # is alive.
-        if self.elsewhere_s > now_s + self.advert_s / 2:
+        # A dead master's last lease ends at about the same time everywhere. A later end shows that it lives.
+        if self.other_master_until_s > now_s + self.advert_s / 2:
             return "peers hear a holder that this node does not"
         silent = [peer for peer, at_s in voters.items() if now_s - at_s > SILENT_AFTER * self.advert_s]
         return f"{' and '.join(silent)} are not heard" if self._no_majority_without(silent) else ""
+
+    def remaining_leases(self, now_s: float) -> dict[str, float]:
+        """By sender, as a report has them."""
+        return {node: round(until_s - now_s, 3) for node, until_s in self.leases.items() if until_s > now_s}
 
     def _no_majority_without(self, peers: list[str]) -> bool:
         return 2 * len(peers) >= len(self.peers) + 1
@@ -151,43 +165,46 @@ class QuorumDaemon:
     def __init__(self, settings: Mapping[str, Any]) -> None:
         self._port, self._advert_s = settings["port"], settings["advert_s"]
         self._lease_adverts, self._forget_s = settings["lease_adverts"], settings["forget_s"]
-        self._stances = [Stance(**vip, node=settings["node"], advert_s=self._advert_s)
+        self._routers = [VirtualRouter(**vip, node=settings["node"], advert_s=self._advert_s)
                          for vip in settings["vips"]]
         self._followers = settings.get("followers", {})   # VIP name -> addresses that move with it
-        self._taps = [bound(socket.SOCK_RAW, VRRP, own, 0) for own in settings["adverts_to"]]
+        self._advert_sockets = [bound(socket.SOCK_RAW, VRRP, own, 0) for own in settings["adverts_to"]]
         self._links = {bound(socket.SOCK_DGRAM, 0, own, self._port): peers
                        for own, peers in settings["links"].items()}
-        self._peers = {peer for stance in self._stances for peer in stance.peers.values()}
+        self._peers = {peer for router in self._routers for peer in router.peers.values()}
         self._heard: dict[str, float] = {}
         self._noted: dict[str, str] = {}
         self._logged_unheard = ""
 
     def watch(self) -> NoReturn:
-        """The main loop. It listens for one lease before its first report, because an empty report counts."""
+        """The main loop, which wakes for each packet and for the end of each lease. It listens for one lease
+        before its first report, because an empty report counts."""
         lease_s, period_s = self._lease_adverts * self._advert_s, REPORT_EVERY * self._advert_s
-        due_s = report_s = alive_s = time.monotonic()
-        speaks_s = informed_s = due_s + lease_s
+        wake_s = next_report_s = next_notify_s = time.monotonic()
+        first_report_s = may_fault_s = wake_s + lease_s
+        sockets = [*self._advert_sockets, *self._links]
         while True:
-            ready, _, _ = select.select([*self._taps, *self._links], [], [], max(0, due_s - time.monotonic()))
+            ready, _, _ = select.select(sockets, [], [], max(0, wake_s - time.monotonic()))
             now_s = time.monotonic()
-            if now_s > due_s + period_s:
-                informed_s = now_s + lease_s
-            adverts = sum(self._hear_adverts(tap, now_s) for tap in self._taps if tap in ready)
+            has_stalled = now_s > wake_s + period_s
+            if has_stalled:
+                may_fault_s = now_s + lease_s
+            adverts = sum(self._hear_adverts(link, now_s) for link in self._advert_sockets if link in ready)
             for link in self._links.keys() & ready:
                 self._hear_reports(link, now_s)
-            if adverts or now_s >= report_s:
-                report_s = now_s + period_s
-                if now_s >= speaks_s:
-                    self.report({stance.name: {node: round(until_s - now_s, 3)
-                                               for node, until_s in stance.leases.items() if until_s > now_s}
-                                 for stance in self._stances})
-            self._act(now_s, informed=now_s >= informed_s)
-            if now_s >= alive_s:
-                alive_s = now_s + 0.5
-                tell_systemd()
-            ends = (end_s for stance in self._stances
-                    for end_s in (*stance.leases.values(), *stance.vouched.values()) if end_s > now_s)
-            due_s = min(report_s, alive_s, *ends)
+            if adverts or now_s >= next_report_s:
+                next_report_s = now_s + period_s
+                if now_s >= first_report_s:
+                    self.report({router.name: router.remaining_leases(now_s) for router in self._routers})
+            self._act(now_s, may_fault=now_s >= may_fault_s)
+            if now_s >= next_notify_s:
+                next_notify_s = now_s + 0.5
+                daemon.notify("READY=1\nWATCHDOG=1")
+            wake_s = min(next_report_s, next_notify_s)
+            for router in self._routers:
+                for end_s in (*router.leases.values(), *router.own_leases.values()):
+                    if now_s < end_s < wake_s:
+                        wake_s = end_s
 
     def report(self, leases: Mapping[str, Mapping[str, float]]) -> None:
         """To every peer, on every link."""
@@ -197,15 +214,15 @@ class QuorumDaemon:
                 with suppress(OSError):   # the link is down, which the peer detects from the silence
                     link.sendto(datagram, (address, self._port))
 
-    def _hear_adverts(self, tap: socket.socket, now_s: float) -> int:
+    def _hear_adverts(self, link: socket.socket, now_s: float) -> int:
         """Returns the number of adverts. Each uses its own interval, which differs between nodes during a
         rolling change."""
         count = 0
-        for packet, sender in waiting(tap):
+        for packet, sender in waiting(link):
             router_id, interval_s = advert_of(packet) or (None, 0.0)
-            for stance in self._stances:
-                if router_id == stance.router_id and sender in stance.peers:
-                    stance.leases[stance.peers[sender]] = now_s + self._lease_adverts * interval_s
+            for router in self._routers:
+                if router_id == router.router_id and sender in router.peers:
+                    router.leases[router.peers[sender]] = now_s + self._lease_adverts * interval_s
                     count += 1
         return count
 
@@ -215,42 +232,34 @@ class QuorumDaemon:
             if peer is None or (report := report_of(datagram)) is None:
                 continue
             self._heard[peer] = now_s if report else NEVER
-            for stance in self._stances:
-                stance.told(peer, report.get(stance.name, {}), now_s)
+            for router in self._routers:
+                router.record_report(peer, report.get(router.name, {}), now_s)
 
-    def _act(self, now_s: float, *, informed: bool) -> None:
+    def _act(self, now_s: float, *, may_fault: bool) -> None:
         heard = {peer: at_s for peer, at_s in self._heard.items() if now_s - at_s < self._forget_s}
         news = []
-        for stance in self._stances:
-            before, holds = stance.aside, has(stance.address)
-            stance.decide(heard, now_s, holds=holds, informed=informed)
-            self._note(f"{stance.name}.aside", "1" if stance.aside else "0")
-            if stance.aside and holds:   # a hung Keepalived would not read the file
-                for address in (stance.address, *self._followers.get(stance.name, ())):
+        for router in self._routers:
+            before, is_master = router.fault, has(router.address)
+            router.decide(heard, now_s, is_master=is_master, may_fault=may_fault)
+            self._note(f"{router.name}.aside", "1" if router.fault else "0")
+            if router.fault and is_master:   # a hung Keepalived would not read the file
+                for address in (router.address, *self._followers.get(router.name, ())):
                     remove(address)
-            if stance.aside != before:
-                what = f"yields the VIP: {stance.aside}" if stance.aside else "may hold the VIP again"
-                news.append(f"{stance.name}: {stance.node} {what}")
+            if router.fault != before:
+                what = f"yields the VIP: {router.fault}" if router.fault else "may hold the VIP again"
+                news.append(f"{router.name}: {router.node} {what}")
         unheard = " ".join(sorted(self._peers - heard.keys()))
         self._note("unheard", unheard)
-        if informed and unheard != self._logged_unheard:
+        if may_fault and unheard != self._logged_unheard:
             self._logged_unheard = unheard
             news.append(f"hears no quorum daemon on {unheard}" if unheard else "hears all quorum daemons")
         if news:   # last, because the journal may block
-            print(*news, sep="\n", flush=True)
+            log.warning("\n".join(news))
 
     def _note(self, name: str, line: str) -> None:
         if self._noted.get(name) != line:
-            fresh = FOLDER / f"{name}.new"
-            fresh.write_text(f"{line}\n", encoding="utf-8")
-            fresh.replace(FOLDER / name)
+            files.write(FOLDER / name, f"{line}\n", sync=False)
             self._noted[name] = line
-
-
-def tell_systemd() -> None:
-    """Report readiness and feed the watchdog (sd_notify(3)), without blocking."""
-    with suppress(OSError), socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK) as link:
-        link.sendto(b"READY=1\nWATCHDOG=1", os.environ.get("NOTIFY_SOCKET", ""))
 
 
 def main(arguments: list[str]) -> int:
@@ -258,16 +267,16 @@ def main(arguments: list[str]) -> int:
     if len(arguments) != 1:
         print(__doc__, file=sys.stderr)
         return 2
-    daemon = QuorumDaemon(json.loads(Path(arguments[0]).read_bytes()))
+    quorum = QuorumDaemon(json.loads(Path(arguments[0]).read_bytes()))
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
     try:   # only now: Python's start-up needs no real-time priority
         os.sched_setscheduler(0, os.SCHED_RR, os.sched_param(PRIORITY))
     except PermissionError:
-        print("real-time scheduling was refused: decisions may be late on a busy node", flush=True)
+        log.warning("real-time scheduling was refused: decisions may be late on a busy node")
     try:
-        daemon.watch()
+        quorum.watch()
     finally:
-        daemon.report({})
+        quorum.report({})
         os.sched_setscheduler(0, os.SCHED_OTHER, os.sched_param(0))   # nor does its exit
 
 

@@ -26,6 +26,8 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 
+from fournines.on_node.lib import files
+
 POLICY = Path("/usr/sbin/policy-rc.d")
 # Without the variable it denies everything, so a copy that a power loss leaves behind restarts nothing.
 POLICY_TEXT = """#!/bin/sh
@@ -118,10 +120,7 @@ def policy() -> Iterator[None]:
     """Keep maintainer scripts from restarting services. A policy-rc.d of the operator's stays in effect."""
     ours = not os.path.lexists(POLICY) or (POLICY.is_file() and POLICY.read_bytes() == POLICY_TEXT.encode())
     if ours:
-        written = POLICY.with_suffix(".new")
-        written.write_text(POLICY_TEXT, encoding="utf-8")
-        written.chmod(0o755)
-        written.replace(POLICY)
+        files.write(POLICY, POLICY_TEXT, 0o755)
     try:
         yield
     finally:

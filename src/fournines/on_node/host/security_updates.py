@@ -11,12 +11,13 @@ from __future__ import annotations
 
 import json
 import re
-import subprocess
 import sys
 import time
 from collections.abc import Iterator
 from email.utils import mktime_tz, parsedate_tz
 from pathlib import Path
+
+from fournines.on_node.lib import commands
 
 _FIELD = re.compile(r"\n(Package|Status|Architecture|Version): (.*)")
 _LIST = re.compile(r"(.+_dists_[a-z]+-security)_.+_Packages(\.(lz4|gz|xz|zst|bz2))?")
@@ -32,8 +33,9 @@ def versions(text: str) -> Iterator[tuple[tuple[str, str], str]]:
 
 
 def is_later(version: str, than: str) -> bool:
-    return version != than and subprocess.run(("/usr/bin/dpkg", "--compare-versions", version, "gt", than),
-                                              check=False).returncode == 0
+    if version == than:
+        return False
+    return commands.attempt("/usr/bin/dpkg", "--compare-versions", version, "gt", than).returncode == 0
 
 
 def published_at(archive: Path) -> int:
@@ -52,9 +54,11 @@ def report(root: Path) -> dict[str, object]:
     if not lists:
         return {"pending": [], "age_s": None}
     installed = dict(versions((root / "var/lib/dpkg/status").read_text("utf-8", "replace")))
-    offered = (each for path in lists for each in versions(subprocess.check_output(
-        ("/usr/lib/apt/apt-helper", "cat-file", path), encoding="utf-8", errors="replace")))
-    pending = {key[0] for key, version in offered if key in installed and is_later(version, installed[key])}
+    pending = set()
+    for path in lists:
+        for key, version in versions(commands.run("/usr/lib/apt/apt-helper", "cat-file", path)):
+            if key in installed and is_later(version, installed[key]):
+                pending.add(key[0])
     newest = max(map(published_at, set(lists.values())))
     return {"pending": sorted(pending), "age_s": round(time.time() - newest) if newest else None}
 

@@ -1,8 +1,4 @@
-"""Inspect a block device without writing to it, and create a file system on a blank one.
-
-Used by the node scripts of the layers that create volumes. Standard
-library only.
-"""
+"""Inspect a block device without writing to it, and create a file system on a blank one."""
 
 from __future__ import annotations
 
@@ -10,31 +6,17 @@ import json
 import mmap
 import os
 import stat
-import subprocess
 import time
 from collections.abc import Iterator
 
-TOOL_TIMEOUT_S, MKFS_TIMEOUT_S = 60.0, 900.0
+from fournines.on_node.lib.commands import run
+from fournines.on_node.lib.errors import Refused
+
+MKFS_TIMEOUT_S = 900.0
 BLOCK = 4096
 PIECE = 1 << 20         # the read size for a full scan
 EDGE = 1 << 20          # read in full at both ends, where file systems, LVM, RAID and DRBD keep labels
 SAMPLES = 256           # blocks sampled in between
-
-
-class Refused(Exception):
-    """The requested operation is unsafe or does not apply."""
-
-
-def tool(*argv: str, check: bool = True, timeout_s: float = TOOL_TIMEOUT_S) -> str:
-    """The output of a command. Raises Refused with its error message if it fails or times out."""
-    try:
-        done = subprocess.run(argv, capture_output=True, text=True, stdin=subprocess.DEVNULL,
-                              timeout=timeout_s, check=False)
-    except subprocess.TimeoutExpired:
-        raise Refused(f"{' '.join(argv)}: timed out after {timeout_s:g} s") from None
-    if check and done.returncode:
-        raise Refused(f"{' '.join(argv)}: {(done.stderr or done.stdout).strip()}")
-    return done.stdout if not done.returncode else ""
 
 
 def offsets(size: int) -> Iterator[int]:
@@ -87,7 +69,7 @@ class Disk:
 
 def signatures(path: str) -> list[str]:
     """The signatures that wipefs finds, such as ``ext4`` or ``LVM2_member``."""
-    found = json.loads(tool("wipefs", "--no-act", "--json", path) or "{}").get("signatures", [])
+    found = json.loads(run("wipefs", "--no-act", "--json", path) or "{}").get("signatures", [])
     return [str(each.get("type")) for each in found]
 
 
@@ -138,4 +120,4 @@ def make_file_system(path: str, kind: str, *options: str) -> None:
         raise Refused(f"{path} holds {found}: no file system was made")
     print(f"{path} is blank: making {kind}")
     # -K: discarding a large LUN first takes longer than formatting it, and the disk is blank anyway.
-    tool(f"mkfs.{kind}", "-q", "-K", *options, path, timeout_s=MKFS_TIMEOUT_S)
+    run(f"mkfs.{kind}", "-q", "-K", *options, path, timeout_s=MKFS_TIMEOUT_S)

@@ -22,9 +22,12 @@ from pathlib import Path
 from socketserver import TCPServer, ThreadingMixIn
 from typing import Protocol
 
+from fournines.on_node.lib import daemon
+from fournines.on_node.lib.daemon import log
+from fournines.on_node.lib.drained import DRAINED
+
 SETTINGS = "/etc/fournines/galera.json"
 WAITING, JOINING = "/run/fournines/galera/waiting.json", "/run/fournines/galera/joining"
-DRAINED = Path("/var/lib/fournines/drained")
 SYNCED, DONOR = "4", "2"
 LATE = "Late"    # as the reason phrase of a 503, it lets HAProxy compare this member with its peers
 SELF_TESTS = 2   # the first may succeed through the view change that evicts this member
@@ -248,12 +251,13 @@ class Server(ThreadingMixIn, TCPServer):
     daemon_threads = True
     allow_reuse_address = True
     request_queue_size = 128
+    timeout = 1.0   # of handle_request
 
     def handle_error(self, request: object, client_address: object) -> None:
         """Do not log clients that disconnect during the response."""
         error = sys.exception()
         if not isinstance(error, ConnectionError | TimeoutError):
-            print(f"{client_address}: {error!r}", file=sys.stderr, flush=True)
+            log.error(f"{client_address}: {error!r}")
 
 
 def report_changes(observer: Observer, settings: Settings) -> None:
@@ -264,7 +268,7 @@ def report_changes(observer: Observer, settings: Settings) -> None:
         line = f"{'serving' if serving else 'not serving'}: {reason}"
         kind = line if serving else line.rpartition(" for ")[0] or line
         if kind != last:
-            print(line, flush=True)
+            (log.info if serving else log.warning)(line)
             last = kind
         time.sleep(settings.stale_after_s)
 
@@ -274,8 +278,8 @@ def main() -> None:
     settings = Settings.load(SETTINGS)
     observer = Observer(settings)
     observer.begin(threading.Event())
-    threading.Thread(target=report_changes, args=(observer, settings), daemon=True).start()
-    Server((settings.address, settings.port), handler(observer, settings)).serve_forever()
+    daemon.in_background(lambda: report_changes(observer, settings))
+    daemon.run(Server((settings.address, settings.port), handler(observer, settings)).handle_request, 0)
 
 
 if __name__ == "__main__":

@@ -13,9 +13,10 @@ Installed as /usr/lib/fournines/galera_priority.py. Standard library only.
 
 from __future__ import annotations
 
-import subprocess
 from collections.abc import Sequence
 from pathlib import Path
+
+from fournines.on_node.lib import commands
 
 UNIT = "mariadb.service"
 OPTIONS_ENVIRONMENT = "/run/fournines/galera/options.env"
@@ -33,18 +34,14 @@ def without_priority(arguments: Sequence[str]) -> str:
 
 def may_run_ahead() -> bool:
     """Whether mariadbd may use real-time scheduling, tested as its user or with the unit's capability."""
-    given = subprocess.run(["systemctl", "show", "--property=AmbientCapabilities", UNIT], text=True,
-                           stdout=subprocess.PIPE, check=True, timeout=60).stdout
+    given = commands.run("systemctl", "show", "--property=AmbientCapabilities", UNIT)
     user = None if "cap_sys_nice" in given else "mysql"
-    return subprocess.run(["chrt", "--rr", "1", "true"], user=user, group=user, stderr=subprocess.DEVNULL,
-                          check=False, timeout=60).returncode == 0
+    return commands.attempt("chrt", "--rr", "1", "true", user=user).returncode == 0
 
 
 def main() -> None:
-    """Raises CalledProcessError where the member's files or its unit cannot be read."""
-    files = subprocess.run(["my_print_defaults", "--mysqld"], stdout=subprocess.PIPE, text=True, check=True,
-                           timeout=60).stdout
-    instead = without_priority(files.splitlines())
+    """Raises Refused where the member's files or its unit cannot be read."""
+    instead = without_priority(commands.run("my_print_defaults", "--mysqld").splitlines())
     if instead and may_run_ahead():
         instead = ""
     elif instead:

@@ -24,16 +24,17 @@ import json
 import os
 import re
 import signal
-import subprocess
 import sys
 import time
-import urllib.error
-import urllib.request
 from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field, replace
 from enum import StrEnum
 from pathlib import Path
+
+from fournines.on_node.lib import commands, daemon, files, rest
+from fournines.on_node.lib.daemon import UnitStatus, log
+from fournines.on_node.lib.errors import reported
 
 SETTINGS = "/etc/fournines/galera.json"
 UNIT, SUBJECT = "mariadb.service", "this member"
@@ -210,14 +211,13 @@ class Settings:
 
 
 def ask(name: str, settings: Settings) -> Member:
-    """Query the member's health endpoint, ignoring any proxy in the environment."""
-    direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    """Query the member's health endpoint."""
+    url = f"http://{settings.members[name]}:{settings.port}/state"
     try:
-        with direct.open(f"http://{settings.members[name]}:{settings.port}/state",
-                         timeout=settings.ask_timeout_s) as answer:
-            return member_from(name, json.load(answer))
-    except (OSError, ValueError, KeyError) as error:
-        return Member(name, Phase.UNREACHABLE, detail=str(getattr(error, "reason", error)))
+        response = rest.request("GET", url, {}, timeout_s=settings.ask_timeout_s)
+        return member_from(name, json.loads(response.content))
+    except (*rest.NO_RESPONSE, ValueError, KeyError) as error:
+        return Member(name, Phase.UNREACHABLE, detail=str(error))
 
 
 def ask_all(names: Sequence[str], settings: Settings) -> list[Member]:
@@ -231,14 +231,12 @@ def recover(datadir: str) -> Position:
     galera_recovery (``mariadbd --wsrep-recover``).
 
     Galera blanks that file during DDL and state transfers. Only an interrupted state transfer leaves invalid
-    data. Raises CalledProcessError."""
+    data. Raises Refused."""
     path = Path(datadir, "grastate.dat")
     recorded = position_in(path.read_text(encoding="utf-8", errors="replace") if path.exists() else "")
     if recorded.seqno >= 0 or (recorded.blank and Path(datadir, HALF_A_COPY).exists()):
         return recorded
-    done = subprocess.run(["runuser", "-u", "mysql", "--", "galera_recovery"], stdout=subprocess.PIPE,
-                          text=True, check=True, timeout=3600)
-    found = POSITION.search(done.stdout)
+    found = POSITION.search(commands.run("runuser", "-u", "mysql", "--", "galera_recovery", timeout_s=3600))
     if not found:
         return replace(recorded, uuid=ZERO_UUID)
     return Position(found[1], int(found[2]), recorded.last, recorded=found[1] == recorded.uuid)
@@ -251,9 +249,8 @@ def own_databases(datadir: str, cluster: str = "") -> list[str]:
         recorded = position_in(state.read_text(encoding="utf-8", errors="replace"))
         if not is_foreign(recorded, cluster):
             return []
-    command = [sys.executable, str(Path(__file__).with_name("mysql_data.py")), "own", datadir]
-    done = subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True, timeout=60)
-    return [str(name) for name in json.loads(done.stdout)]
+    listed = commands.run(sys.executable, Path(__file__).with_name("mysql_data.py"), "own", datadir)
+    return [str(name) for name in json.loads(listed)]
 
 
 def is_foreign(position: Position, cluster: str) -> bool:
@@ -262,12 +259,9 @@ def is_foreign(position: Position, cluster: str) -> bool:
 
 
 def write(path: str, content: str) -> None:
-    """Atomically."""
+    """Write one of the files in ``RUN``."""
     Path(path).parent.mkdir(parents=True, exist_ok=True)
-    fresh = Path(f"{path}.new")
-    fresh.write_text(content, encoding="utf-8")
-    fresh.chmod(0o644)
-    fresh.replace(path)
+    files.write(Path(path), content, sync=False)
 
 
 def publish(position: Position, why: str) -> None:
@@ -319,7 +313,7 @@ def wait_for_decision(settings: Settings) -> Decision:
         if decision.act is not Act.WAIT:
             return decision
         if decision.why != said:
-            print(f"waiting: {decision.why}", flush=True)
+            log.warning(f"waiting: {decision.why}")
             said = decision.why
         publish(position or Position(ZERO_UUID, -1), decision.why)
         time.sleep(settings.ask_every_s)
@@ -343,7 +337,7 @@ def start(settings: Settings) -> None:
             write(JOINING, "")
     finally:
         Path(WAITING).unlink(missing_ok=True)
-    print(f"{decision.act.value}: {decision.why}", flush=True)
+    log.info(f"{decision.act.value}: {decision.why}")
     option = ""
     if decision.act is Act.BOOTSTRAP:
         allow_bootstrap(settings.datadir, anew=decision.anew)
@@ -362,11 +356,7 @@ def allow_bootstrap(datadir: str, *, anew: bool) -> None:
     fields = {"safe_to_bootstrap": "1"} | ({"uuid": ZERO_UUID, "seqno": "-1"} if anew else {})
     for key, value in fields.items():
         content = re.sub(rf"^{key}:.*$", f"{key}: {value}", content, flags=re.MULTILINE)
-    fresh = path.with_name("grastate.dat.new")
-    fresh.write_text(content, encoding="utf-8")
-    os.chown(fresh, owner.st_uid, owner.st_gid)
-    fresh.chmod(owner.st_mode & 0o777)
-    fresh.replace(path)
+    files.write(path, content, owner.st_mode & 0o777, owner=(owner.st_uid, owner.st_gid))
 
 
 def done() -> None:
@@ -375,28 +365,30 @@ def done() -> None:
         Path(path).unlink(missing_ok=True)
 
 
-def watchdog(settings: Settings) -> None:
-    """Restart mariadbd once ``should_restart`` has held for ``guard_patience_s`` without a break."""
-    from fournines.on_node.lib.unit_status import UnitStatus
+class Watchdog:
+    """Restarts mariadbd once ``should_restart`` has held for ``guard_patience_s`` without a break."""
 
-    since: float | None = None
-    status = UnitStatus()
-    while True:
-        time.sleep(settings.ask_every_s * 2)
+    def __init__(self, settings: Settings) -> None:
+        self._settings, self._status = settings, UnitStatus()
+        self._since_s: float | None = None
+
+    def poll(self) -> None:
+        """Poll once."""
+        settings = self._settings
         me = ask(settings.node, settings)
         if me.phase in {Phase.UNREACHABLE, Phase.ELSEWHERE}:
-            status.failed(SUBJECT, me.detail or "its health endpoint has no state of mariadbd", UNIT)
+            self._status.failed(SUBJECT, me.detail or "its health endpoint has no state of mariadbd", UNIT)
         else:
-            status.answered(SUBJECT)
+            self._status.answered(SUBJECT)
         why = ""
         if me.phase in {Phase.WITHOUT_QUORUM, Phase.DISCONNECTED}:
             others = [name for name in settings.members if name != settings.node]
             why = should_restart(me, ask_all(others, settings))
-        since = (since or time.monotonic()) if why else None
-        if since is not None and time.monotonic() - since >= settings.guard_patience_s:
-            print(f"restarting {UNIT}: {why}", flush=True)
-            subprocess.run(["systemctl", "--no-block", "restart", UNIT], check=True, timeout=60)
-            since = None
+        self._since_s = (self._since_s or time.monotonic()) if why else None
+        if self._since_s is not None and time.monotonic() - self._since_s >= settings.guard_patience_s:
+            log.warning(f"restarting {UNIT}: {why}")
+            daemon.systemctl("--no-block", "restart", UNIT)
+            self._since_s = None
 
 
 def main(arguments: Sequence[str]) -> None:
@@ -409,10 +401,12 @@ def main(arguments: Sequence[str]) -> None:
         case ["done"]:
             done()
         case ["watch" | "guard"]:   # released units pass the latter
-            watchdog(Settings.load())
+            settings = Settings.load()
+            daemon.run(Watchdog(settings).poll, 2 * settings.ask_every_s)
         case _:
             raise SystemExit("usage: start | done | watch")
 
 
 if __name__ == "__main__":
-    main(sys.argv[1:])
+    with reported():
+        main(sys.argv[1:])

@@ -16,12 +16,14 @@ import json
 import os
 import shutil
 import stat
-import subprocess
 import sys
 import tempfile
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
+
+from fournines.on_node.lib import commands
+from fournines.on_node.lib.errors import reported
 
 SETTINGS = "/etc/fournines/mysql-data.json"
 SEEN = Path("/var/lib/fournines/mysql-data")   # this node has seen a data directory on the volume
@@ -33,11 +35,8 @@ COPY_TIMEOUT_S = 6 * 3600.0
 
 
 def run(*argv: str, timeout_s: float = TOOL_TIMEOUT_S) -> None:
-    """Run a command. If it fails, exit with the end of its output."""
-    done = subprocess.run(argv, capture_output=True, text=True, stdin=subprocess.DEVNULL,
-                          timeout=timeout_s, check=False)
-    if done.returncode:
-        raise SystemExit(f"{' '.join(argv)}: {(done.stderr or done.stdout).strip()[-500:]}")
+    """With the time that MariaDB's tools need."""
+    commands.run(*argv, timeout_s=timeout_s)
 
 
 @contextmanager
@@ -242,4 +241,5 @@ def main(arguments: Sequence[str]) -> None:
 
 
 if __name__ == "__main__":
-    main(sys.argv[1:])
+    with reported():
+        main(sys.argv[1:])

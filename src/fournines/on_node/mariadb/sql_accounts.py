@@ -15,10 +15,11 @@ import hashlib
 import json
 import re
 import sys
-import time
 from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import NamedTuple, Protocol
+
+from fournines.on_node.lib import polling
 
 SETTINGS = "/etc/fournines/sql.json"
 READY_WITHIN_S = 60.0
@@ -162,16 +163,13 @@ def tried_sst_login(socket: str, path: str) -> str:
 
 def wait_until_ready(cursor: Cursor, within_s: float) -> None:
     """A member that has just joined accepts connections shortly before it accepts statements."""
-    deadline = time.monotonic() + within_s
     cursor.execute("SET SESSION wsrep_sync_wait = 0, autocommit = ON")
-    while True:
+    for _ in polling.attempts(within_s, 0.2):
         cursor.execute("SHOW GLOBAL STATUS LIKE 'wsrep\\_ready'")
         ready = dict((str(name), str(value)) for name, value in cursor.fetchall()).get("wsrep_ready", "")
         if ready == "ON":
             return
-        if time.monotonic() > deadline:
-            raise SystemExit(f"wsrep_ready is {ready or 'unknown'} after {within_s:g} s: nothing was done")
-        time.sleep(0.2)
+    raise SystemExit(f"wsrep_ready is {ready or 'unknown'} after {within_s:g} s: nothing was done")
 
 
 def main(arguments: Sequence[str]) -> None:

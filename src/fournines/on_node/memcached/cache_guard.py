@@ -18,8 +18,8 @@ import socket
 import sys
 import time
 
-from fournines.on_node.lib import addresses
-from fournines.on_node.lib.unit_status import UnitStatus
+from fournines.on_node.lib import addresses, daemon
+from fournines.on_node.lib.daemon import UnitStatus, log
 
 POLL_S = ANSWER_S = 0.5
 SUBJECT = "memcached, here or at the VIP"
@@ -88,7 +88,7 @@ def poll_and_report(watchdog: Watchdog, status: UnitStatus, *, has_vip: bool = F
     """Poll once."""
     try:
         if watchdog.follow_vip(has_vip, time.monotonic()):
-            print("flushed the active memcached: the VIP has moved here", flush=True)
+            log.info("flushed the active memcached: the VIP has moved here")
         in_use = watchdog.poll()
     except ConnectionRefusedError:
         status.stopped(SUBJECT)
@@ -97,17 +97,14 @@ def poll_and_report(watchdog: Watchdog, status: UnitStatus, *, has_vip: bool = F
     else:
         status.answered(SUBJECT)
         if in_use:
-            print(f"flushed this memcached: the one at {in_use} is in use", flush=True)
+            log.info(f"flushed this memcached: the one at {in_use} is in use")
 
 
-def main(arguments: list[str]) -> int:
+def main(address: str, active: str, port: str, vip: str) -> None:
     """Poll forever."""
-    address, active, port, vip = arguments
     watchdog, status = Watchdog(address, active, int(port)), UnitStatus()
-    while True:
-        poll_and_report(watchdog, status, has_vip=addresses.has(vip))
-        time.sleep(POLL_S)
+    daemon.run(lambda: poll_and_report(watchdog, status, has_vip=addresses.has(vip)), POLL_S)
 
 
 if __name__ == "__main__":
-    sys.exit(main(sys.argv[1:]))
+    main(*sys.argv[1:])

@@ -13,6 +13,8 @@ import importlib
 import sys
 from pathlib import Path
 
+from fournines.on_node.lib import files
+
 
 def main(config: str, id_file: str) -> None:
     loading = importlib.import_module("keystoneauth1.loading")
@@ -28,9 +30,7 @@ def main(config: str, id_file: str) -> None:
                                                        service_type="placement", status_code_retries=5)
     for provider in placement.get("/resource_providers", raise_exc=True).json()["resource_providers"]:
         if provider["name"].partition(".")[0] == options.host:
-            draft = Path(f"{id_file}.new")
-            draft.write_text(provider["uuid"], encoding="ascii")
-            draft.replace(id_file)
+            files.write(Path(id_file), provider["uuid"])
 
 
 if __name__ == "__main__":

@@ -11,18 +11,18 @@ from __future__ import annotations
 
 import hashlib
 import json
-import subprocess
 import sys
 import time
 from collections.abc import Callable, Iterator
 from functools import partial
-from pathlib import Path
 from typing import Any
 from urllib.parse import quote
 
-from fournines.on_node.lib.openstack_rest import Json, Refusal, ask, cached_login
+from fournines.on_node.lib.commands import run
+from fournines.on_node.lib.errors import Refused, reported
+from fournines.on_node.lib.keystone import cached_login
+from fournines.on_node.lib.rest import ApiError, Json, ask, is_lasting
 
-TOKEN_CACHE = Path("/run/fournines/admin.token")
 REQUEST_S, PATIENCE_S = 120.0, 420.0
 OURS = "Managed by Fournines"
 GROUP = "fournines-group-"
@@ -118,7 +118,7 @@ def ldap_domains(api: Api, desired: dict[str, Json]) -> Differences:
     """Keystone never shows the bind password, so a domain's description has a digest of its settings."""
     def configure(domain: Json, config: Json, description: str) -> None:
         if not (domain["description"] or "").startswith(OURS):
-            raise Refusal(409, f"the domain {domain['name']} exists, and LDAP would hide its users. Choose "
+            raise ApiError(409, f"the domain {domain['name']} exists, and LDAP would hide its users. Choose "
                                f"another name, or give it the description \"{OURS}\"")
         api("PUT", f"/domains/{domain['id']}/config", {"config": config})
         api("PATCH", f"/domains/{domain['id']}", {"domain": {"description": description}})
@@ -154,13 +154,8 @@ def identity_provider(api: Api, desired: Json) -> Differences:
 
 def name_server_pool(api: Api, desired: Json) -> Differences:
     """The API cannot change a pool's servers. Its description has a digest of the file that can."""
-    def update() -> None:
-        done = subprocess.run(desired["command"], capture_output=True, text=True, check=False)
-        if done.returncode:
-            raise Refusal(0, f"designate-manage failed: {(done.stdout + done.stderr)[-1500:]}")
-
     if desired["description"] not in (each["description"] for each in api("GET", "/v2/pools")["pools"]):
-        yield "the pool of name servers", update
+        yield "the pool of name servers", partial(run, *desired["command"], timeout_s=None)
 
 
 def reverse_zone_quota(api: Api, zones: int) -> Differences:
@@ -187,11 +182,11 @@ def create(differences: Callable[[], Differences]) -> None:
             if not left:
                 return
             if time.monotonic() > deadline:
-                raise Refusal(409, f"still missing: {', '.join(words for words, _ in left)}")
+                raise ApiError(409, f"still missing: {', '.join(words for words, _ in left)}")
             for _, remove in left:
                 remove()
-        except Refusal as refusal:
-            if 400 <= refusal.status < 500 or time.monotonic() > deadline:
+        except Refused as refusal:
+            if is_lasting(refusal) or time.monotonic() > deadline:
                 raise
             time.sleep(5)
 
@@ -199,21 +194,19 @@ def create(differences: Callable[[], Differences]) -> None:
 def main(command: str, kind: str) -> None:
     """Run one command. A failure is one line on standard error."""
     given = json.load(sys.stdin)
-    try:
-        token, described = cached_login(given["login"], TOKEN_CACHE)
-        url = given["url"].replace("%(project_id)s", described["project"]["id"])
+    with reported():
+        token = cached_login(given["login"])
+        url = given["url"].replace("%(project_id)s", token.project)
 
         def api(method: str, path: str, body: Json | None = None, *, keystone: bool = False) -> Json:
             root = given["login"]["url"] if keystone else url
-            return ask(method, root + path, body, {"X-Auth-Token": token, **NOVA_VERSION}, REQUEST_S)[0]
+            return ask(method, root + path, body, {"X-Auth-Token": token.text, **NOVA_VERSION}, REQUEST_S)[0]
 
         differences = partial(KINDS[kind], api, given["wanted"])
         if command == "create":
             create(differences)
         else:
             print(json.dumps({"rows": [[words] for words, _ in differences()]}))
-    except (Refusal, OSError) as error:
-        sys.exit(str(error))
 
 
 if __name__ == "__main__":

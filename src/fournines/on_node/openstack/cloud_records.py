@@ -13,11 +13,11 @@ import json
 import sys
 import time
 from collections.abc import Iterator
-from pathlib import Path
 
-from fournines.on_node.lib.openstack_rest import Json, Refusal, ask, cached_login
+from fournines.on_node.lib.errors import reported
+from fournines.on_node.lib.keystone import cached_login
+from fournines.on_node.lib.rest import ApiError, Json, ask
 
-TOKEN_CACHE = Path("/run/fournines/admin.token")
 PING_S, PING_WAITS = 2.0, 7   # a metadata agent delays its answer by up to 10 s
 WRITE_S = 240.0   # a new worker's first write is slow, and other services may be starting beside it
 
@@ -65,7 +65,7 @@ def ensure_network(url: str, network: Json, subnet: Json, token: str) -> None:
     found = next(collection(f"{url}/networks?{query}", "networks", headers), None)
     found = found or ask("POST", f"{url}/networks", {"network": network}, headers, WRITE_S)[0]["network"]
     if not found["router:external"]:
-        raise Refusal(409, f"the network {found['name']} has that segment, and is not external")
+        raise ApiError(409, f"the network {found['name']} has that segment, and is not external")
     if network.get("shared") and not found["shared"]:
         ask("PUT", f"{url}/networks/{found['id']}", {"network": {"shared": True}}, headers, WRITE_S)
     subnets = collection(f"{url}/subnets?network_id={found['id']}", "subnets", headers)
@@ -85,15 +85,13 @@ def main() -> None:
     if sys.argv[1:] not in (["list"], ["network"]):
         sys.exit("usage: cloud_records.py list | network")
     arguments = json.load(sys.stdin)
-    try:
-        token, described = cached_login(arguments["login"], TOKEN_CACHE)
+    with reported():
+        token = cached_login(arguments["login"])
         if sys.argv[1] == "list":
-            rows = listed(arguments["lists"], token, described["project"]["id"])
+            rows = listed(arguments["lists"], token.text, token.project)
             print(json.dumps(rows, separators=(",", ":")))
         else:
-            ensure_network(arguments["url"], arguments["network"], arguments["subnet"], token)
-    except (Refusal, OSError) as error:
-        sys.exit(str(error))
+            ensure_network(arguments["url"], arguments["network"], arguments["subnet"], token.text)
 
 
 if __name__ == "__main__":

@@ -7,9 +7,11 @@ would read or write volumes that their owners have been given back, and record a
 from __future__ import annotations
 
 import socket
-import subprocess
 import time
 from collections.abc import Callable, Iterable, Sequence
+
+from fournines.on_node.lib import daemon
+from fournines.on_node.lib.daemon import log
 
 CONNECT_S, POLL_S = 3.0, 2.0
 
@@ -46,9 +48,9 @@ def watch(in_touch: Callable[[], bool], limit_s: float, units: Sequence[str]) ->
     while True:
         began_s = time.monotonic()
         if began_s - last_s > limit_s:
-            print(f"this node has been cut off for {began_s - last_s:.0f} s: killing {', '.join(units)}",
-                  flush=True)
-            subprocess.run(("systemctl", "kill", "--signal=KILL", *units), check=False)
+            away_s = began_s - last_s
+            log.warning(f"this node has been cut off for {away_s:.0f} s: killing {', '.join(units)}")
+            daemon.systemctl("kill", "--signal=KILL", *units)
             last_s = began_s
         elif in_touch():
             last_s = began_s

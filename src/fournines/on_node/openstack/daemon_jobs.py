@@ -22,6 +22,8 @@ from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 
+from fournines.on_node.lib import polling
+
 REPORTS = "{}-reports"   # in /run
 HAS_JOB = "has a job"
 # A request that is being dispatched, or a job that a manager has handed to a thread of its own.
@@ -56,9 +58,7 @@ def report(process: Path, folder: Path) -> str:
     """Empty if none came in time. It has the daemon's settings too, so it is not kept."""
     earlier = set(folder.iterdir())
     os.kill(int(process.name), signal.SIGUSR2)
-    deadline = time.monotonic() + REPORT_S
-    while time.monotonic() < deadline:
-        time.sleep(0.1)
+    for _ in polling.attempts(REPORT_S, 0.1):
         for file in set(folder.iterdir()) - earlier:
             text = file.read_text(errors="replace")
             if LAST_SECTION.search(text):

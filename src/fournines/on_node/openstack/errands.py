@@ -23,7 +23,6 @@ from __future__ import annotations
 import http.client
 import json
 import os
-import re
 import stat
 import threading
 import time
@@ -31,21 +30,20 @@ from collections.abc import Mapping
 from concurrent.futures import Future, ThreadPoolExecutor, wait
 from contextlib import suppress
 from dataclasses import dataclass, field
-from email.message import Message
 from pathlib import Path
 from socketserver import StreamRequestHandler, ThreadingTCPServer
-from urllib.parse import urljoin, urlsplit
+from urllib.parse import urljoin
 
-from fournines.on_node.lib import openstack_rest
-from fournines.on_node.lib.unit_status import UnitStatus
+from fournines.on_node.lib import daemon, keystone, rest
+from fournines.on_node.lib.daemon import UnitStatus, log
+from fournines.on_node.lib.drained import DRAINED
+from fournines.on_node.lib.keystone import Token
 
 TOKEN_LIVES_S = 1500.0     # Keystone's tokens last an hour
 LOGIN_PAUSE_S = 10.0       # each login costs Keystone a password hash
 ANSWER_S = 10.0
 UNAUTHORIZED, FAILED, UNAVAILABLE = 401, 500, 503
 SUBJECT = "the APIs"
-DRAINED = "/var/lib/fournines/drained"
-STYLESHEET = re.compile(rb'<link [^>]*href="(/[^/"][^"]*\.css)"')
 
 
 @dataclass(frozen=True)
@@ -84,36 +82,13 @@ class Settings:
         return cls(checks=given.pop("errands"), **given)
 
 
-@dataclass(frozen=True)
-class Token:
-    """``text`` goes into the header. ``user`` and ``project`` are IDs."""
-
-    text: str = field(repr=False)
-    user: str
-    project: str
-
-
-def request(method: str, url: str, headers: Mapping[str, str], body: str | None,
-            timeout_s: float) -> tuple[int, Message, bytes]:
-    """The response's status, headers and body. Raises OSError or HTTPException if there is none."""
-    parts = urlsplit(url)
-    kind = http.client.HTTPSConnection if parts.scheme == "https" else http.client.HTTPConnection
-    connection = kind(parts.hostname or "", parts.port, timeout=timeout_s)
-    try:
-        connection.request(method, parts._replace(scheme="", netloc="").geturl(), body, dict(headers))
-        answer = connection.getresponse()
-        return answer.status, answer.headers, answer.read()
-    finally:
-        connection.close()
-
-
 def missing_stylesheet(url: str, page: bytes) -> str:
     """Why the first stylesheet of the page at ``url`` does not load, or an empty string."""
-    link = STYLESHEET.search(page)
+    link = rest.STYLESHEET.search(page)
     if link is None:
         return ""
     stylesheet = urljoin(url, link[1].decode("ascii", "replace"))
-    status, _, _ = request("HEAD", stylesheet, {}, None, ANSWER_S)
+    status = rest.request("HEAD", stylesheet, {}, timeout_s=ANSWER_S).status
     return "" if status == http.client.OK else f"{stylesheet}: {status}"
 
 
@@ -185,11 +160,10 @@ class Account:
         """Get a new token and return whether that worked. The old token is kept on failure."""
         settings = self._settings
         try:
-            text, described = openstack_rest.token(settings.identity, settings.user, settings.password,
-                                                   settings.project)
-            self.token = Token(text, described["user"]["id"], described["project"]["id"])
-        except (openstack_rest.Refusal, http.client.HTTPException, ValueError, KeyError) as error:
-            if isinstance(error, openstack_rest.Refusal) and error.status == UNAVAILABLE:
+            self.token = keystone.log_in({"url": settings.identity, "user": settings.user,
+                                          "password": settings.password, "project": settings.project})
+        except rest.ApiError as error:
+            if error.status == UNAVAILABLE:
                 self._status.stopped(SUBJECT)
             else:
                 self._status.failed(SUBJECT, f"{settings.user} cannot log in: {error}")
@@ -245,11 +219,11 @@ class ServiceCheck:
         url = self._url.format(user=token.user, project=token.project)
         headers = {**self._settings.headers.get(self._name, {}), "X-Auth-Token": token.text}
         try:
-            status, _, content = request("GET", url, headers, None, ANSWER_S)
+            status, _, _, content = rest.request("GET", url, headers, timeout_s=ANSWER_S)
             problem = f"{url}: {status}" if status >= FAILED else missing_stylesheet(url, content)
         except TimeoutError:
             return
-        except (OSError, http.client.HTTPException) as error:
+        except rest.NO_RESPONSE as error:
             self._note(f"{url}: {error!r}")
         else:
             self._left = os.path.exists(self._mark)
@@ -262,8 +236,10 @@ class ServiceCheck:
         self._failures = self._failures + 1 if problem else 0
         if self.served is not before or (not self.served and problem != self._told):
             self._told = problem
-            print(f"{self._name} serves again" if self.served else f"{self._name} does not serve: {problem}",
-                  flush=True)
+            if self.served:
+                log.info(f"{self._name} serves again")
+            else:
+                log.warning(f"{self._name} does not serve: {problem}")
 
     def run(self) -> None:
         """Check until the process ends."""
@@ -278,6 +254,7 @@ class Server(ThreadingTCPServer):
     daemon_threads = True
     allow_reuse_address = True
     request_queue_size = 128
+    timeout = 1.0   # of handle_request
 
 
 def handler(checks: Mapping[str, ServiceCheck]) -> type[StreamRequestHandler]:
@@ -301,8 +278,8 @@ def main() -> None:
     account = Account(settings, UnitStatus())
     checks = {name: ServiceCheck(name, url, settings, account) for name, url in settings.checks.items()}
     for run in (account.run, *(check.run for check in checks.values())):
-        threading.Thread(target=run, daemon=True).start()
-    Server((settings.address, settings.port), handler(checks)).serve_forever()
+        daemon.in_background(run)
+    daemon.run(Server((settings.address, settings.port), handler(checks)).handle_request, 0)
 
 
 if __name__ == "__main__":

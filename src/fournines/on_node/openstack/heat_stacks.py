@@ -17,12 +17,15 @@ from typing import Any
 
 import pymysql
 
+from fournines.on_node.lib import daemon
+from fournines.on_node.lib.daemon import log
 from fournines.on_node.openstack.heartbeats import Heartbeats
 
 MISSED = 6
 SQL_TIMEOUT_S = 10
-RESET = ("timeout", "300", "setpriv", "--reuid=heat", "--regid=heat", "--init-groups", "heat-manage",
-         "reset_stack_status")
+RESET_S = 300
+RESET = ("timeout", f"{RESET_S}", "setpriv", "--reuid=heat", "--regid=heat", "--init-groups",
+         "heat-manage", "reset_stack_status")
 PROMPT = "Continue ?"
 
 
@@ -96,5 +99,6 @@ def fail_abandoned(arguments: Mapping[str, Any], engines: Engines) -> None:
         return abandoned(state, engines.dead(state))
 
     for stack in sorted(find()):
+        daemon.allow(RESET_S)
         outcome = reset(stack, lambda: stack in find())  # noqa: B023 - called within this iteration
-        print(f"the engine of stack {stack} is dead: {outcome}", flush=True)
+        log.warning(f"the engine of stack {stack} is dead: {outcome}")

@@ -12,11 +12,12 @@ The arguments are JSON on standard input, because they include the password. Eve
 from __future__ import annotations
 
 import json
-import subprocess
 import sys
-import time
 
-from fournines.on_node.lib.openstack_rest import Json, Refusal, ask, token
+from fournines.on_node.lib import commands, polling
+from fournines.on_node.lib.errors import Refused, reported
+from fournines.on_node.lib.keystone import log_in
+from fournines.on_node.lib.rest import ApiError, Json, ask
 
 WRITE_S = 240.0
 POLL_S = 2.0
@@ -57,12 +58,12 @@ def delete(cloud: Cloud, project: str) -> None:
     for each in cloud.of_hosts("neutron", "/v2.0/agents", "agents"):
         try:
             cloud.ask("DELETE", "neutron", f"/v2.0/agents/{each['id']}")
-        except Refusal as refusal:
+        except ApiError as refusal:
             if refusal.status != 404:   # the agents of one chassis go together
                 raise
     for each in cloud.of_hosts("cinder", f"/v3/{project}/os-services", "services"):   # it has no API for this
-        subprocess.run(["runuser", "-u", "cinder", "--", "cinder-manage", "service", "remove", each["binary"],
-                        each["host"]], check=True, stdout=sys.stderr)
+        commands.run("runuser", "-u", "cinder", "--", "cinder-manage", "service", "remove", each["binary"],
+                     each["host"], timeout_s=None)
 
 
 def delete_provider(cloud: Cloud, provider: str) -> None:
@@ -82,9 +83,9 @@ def rebind(cloud: Cloud, hosts: dict[str, str]) -> None:
         if cloud.ask("GET", "placement", f"/allocations/{instance}")["allocations"]:
             cloud.ask("DELETE", "placement", f"/allocations/{instance}")
     for instance in hosts:
-        healed = subprocess.run([*HEAL, "--instance", instance], check=False, stdout=sys.stderr)
-        if healed.returncode != NOTHING_TO_HEAL:
-            healed.check_returncode()
+        healed = commands.attempt(*HEAL, "--instance", instance, timeout_s=None)
+        if healed.returncode not in (0, NOTHING_TO_HEAL):
+            raise Refused(f"the allocations of {instance} were not healed: {commands.message_of(healed)}")
 
 
 def rebind_ports(cloud: Cloud, instance: str, host: str) -> None:
@@ -102,36 +103,26 @@ def reboot(cloud: Cloud, instances: list[str], within_s: float) -> None:
     def ask_about(instance: str, method: str, path: str = "", body: Json | None = None) -> Json | None:
         try:
             return cloud.ask(method, "nova", f"/v2.1/servers/{instance}{path}", body)
-        except Refusal as refusal:
+        except ApiError as refusal:
             if refusal.status not in (404, 409):
                 raise
         return None
 
     busy = [each for each in instances
             if ask_about(each, "POST", "/action", {"reboot": {"type": "HARD"}}) is not None]
-    deadline = time.monotonic() + within_s
-    while busy and time.monotonic() < deadline:
-        time.sleep(POLL_S)
+    for _ in polling.attempts(within_s, POLL_S):
         busy = [each for each in busy
                 if (shown := ask_about(each, "GET")) and shown["server"]["OS-EXT-STS:task_state"]]
-
-
-def log_in(own: Json | None = None, **login: str) -> tuple[str, Json]:
-    """As in ``openstack_rest.cached_login``, but with a new token, which outlasts a long run."""
-    try:
-        return token(**{**login, **(own or {})})
-    except Refusal as refusal:
-        if not own or refusal.status != 401:
-            raise
-    return token(**login)
+        if not busy:
+            return
 
 
 def main(command: str) -> None:
     """A failure is one line on standard error."""
     arguments = json.load(sys.stdin)
-    try:
-        issued, described = log_in(**arguments["login"])
-        cloud = Cloud(arguments["urls"], issued, arguments.get("hosts", []))
+    with reported():
+        token = log_in(arguments["login"])   # a cached one could expire during a long run
+        cloud = Cloud(arguments["urls"], token.text, arguments.get("hosts", []))
         if command == "disable":
             disable(cloud)
         elif command == "rebind":
@@ -139,9 +130,7 @@ def main(command: str) -> None:
         elif command == "reboot":
             reboot(cloud, arguments["instances"], arguments["within_s"])
         else:
-            delete(cloud, described["project"]["id"])
-    except (Refusal, OSError, subprocess.CalledProcessError) as error:
-        sys.exit(str(error))
+            delete(cloud, token.project)
 
 
 if __name__ == "__main__":

@@ -25,7 +25,8 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
-from fournines.on_node.lib.openstack_rest import Json, Refusal, ask, token
+from fournines.on_node.lib.keystone import log_in
+from fournines.on_node.lib.rest import ApiError, Json, ask, is_lasting
 
 SQL_TIMEOUT_S = 3
 PAUSES_S = (1.0, 2.0, 4.0)     # in total longer than a failover
@@ -172,7 +173,7 @@ class Identity:
 
     def __init__(self, url: str, user: str, password: str, project: str) -> None:
         self.url = url
-        self.token = token(url, user, password, project)[0]
+        self.token = log_in({"url": url, "user": user, "password": password, "project": project}).text
 
     def ask(self, method: str, path: str, body: Json | None = None) -> Json:
         """One request below the API's root."""
@@ -218,8 +219,8 @@ def apply_patiently(desired: Json) -> None:
     for pause_s in PAUSES_S:
         try:
             return apply(desired)
-        except Refusal as refusal:
-            if 0 < refusal.status < 500:
+        except ApiError as refusal:
+            if is_lasting(refusal):
                 raise
             time.sleep(pause_s)
     apply(desired)
@@ -240,8 +241,8 @@ def ensure_user(identity: Identity, url: str, user: Json, project: str, role: st
     set_options(identity, found, user.get("options", {}))
     identity.ask("PUT", f"/projects/{project}/users/{found['id']}/roles/{role}")
     try:
-        token(url, user["name"], user["password"], user["project"])
-    except Refusal as refusal:
+        Identity(url, user["name"], user["password"], user["project"])
+    except ApiError as refusal:
         if refusal.status != 401:
             raise
         identity.ask("PATCH", f"/users/{found['id']}", {"user": {"password": user["password"]}})
@@ -295,7 +296,7 @@ def ensure_domain(identity: Identity, domain: Json) -> None:
     login = {"methods": ["password"], "password": {"user": {"id": user, "password": domain["password"]}}}
     try:
         ask("POST", f"{identity.url}/auth/tokens", {"auth": {"identity": login}}, {})
-    except Refusal as refusal:
+    except ApiError as refusal:
         if refusal.status != 401:
             raise
         identity.ask("PATCH", f"/users/{user}", {"user": {"password": domain["password"]}})
@@ -321,7 +322,7 @@ def main() -> None:
                 apply_patiently(json.load(sys.stdin))
             case _:
                 sys.exit("usage: identity_records.py facts PACKAGE:MIGRATIONS:CONFIG... | apply")
-    except (Refusal, OSError, configparser.Error) as error:
+    except (ApiError, OSError, configparser.Error) as error:
         sys.exit(str(error))
 
 

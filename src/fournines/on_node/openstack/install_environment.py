@@ -16,22 +16,21 @@ import os
 import platform
 import pwd
 import shutil
-import subprocess
 import sys
 from collections.abc import Collection
+from functools import partial
 from pathlib import Path
 from typing import Any
+
+from fournines.on_node.lib import commands, files
+from fournines.on_node.lib.errors import reported
 
 SYSTEM = Path("/usr/lib/python3/dist-packages")
 UNITS = Path("/etc/systemd/system")
 HOMES = Path("/var/lib")
 
 
-def run(*argv: str) -> None:
-    """Exit with the command's last output if it fails."""
-    done = subprocess.run(argv, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
-    if done.returncode:
-        sys.exit(f"{' '.join(argv)} exited with {done.returncode}: {(done.stdout + done.stderr)[-2000:]}")
+run = partial(commands.run, timeout_s=None)
 
 
 def verified(incoming: Path, sha256: str) -> Path:
@@ -62,11 +61,9 @@ def unpack(desired: dict[str, Any]) -> None:
         with sources.WheelFile.open(path) as wheel:
             installer.install(wheel, destination, {})
     if new:   # some packages have files that do not compile, and nothing imports those
-        subprocess.run((f"{root}/bin/python", "-I", "-m", "compileall", "-qq", "-j0", "-x", "/tests/", site),
-                       capture_output=True, check=False)
+        run(f"{root}/bin/python", "-I", "-m", "compileall", "-qq", "-j0", "-x", "/tests/", site, check=False)
     run("sync", "--file-system", str(root))
-    record.with_suffix(".new").write_text("\n".join((*present, *new)))
-    record.with_suffix(".new").replace(record)
+    files.write(record, "\n".join((*present, *new)))
 
 
 def borrow(site: Path, patterns: list[str]) -> None:
@@ -169,4 +166,5 @@ if __name__ == "__main__":
     if platform.machine() != "x86_64":
         sys.exit(f"the lock has wheels for x86_64, and this node is {platform.machine()}")
     os.umask(0o022)
-    install(json.loads(os.environ.pop("FOURNINES_ENVIRONMENT")))
+    with reported():
+        install(json.loads(os.environ.pop("FOURNINES_ENVIRONMENT")))

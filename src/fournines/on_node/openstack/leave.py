@@ -16,6 +16,8 @@ import sys
 import time
 from pathlib import Path
 
+from fournines.on_node.lib import polling
+
 ASKED_WITHIN_S = Path("/etc/fournines/balancers-ask-within-s")
 SOCKETS = Path("/proc/net/tcp")
 LOCAL, STATE, USER = 1, 3, 7   # its columns: the address as HEX:HEX, the state in hex, the owner's UID
@@ -37,12 +39,8 @@ def main(mark: str, port: int) -> None:
     """Return when the service may be stopped."""
     Path(mark).touch()
     time.sleep(float(ASKED_WITHIN_S.read_text(encoding="ascii")))
-    end = time.monotonic() + PATIENCE_S
-    while left := connected(port):
-        if time.monotonic() > end:
-            print(f"still under way after {PATIENCE_S:g} s, and cut: {left} requests", flush=True)
-            return
-        time.sleep(POLL_S)
+    if not polling.wait_until(lambda: not connected(port), PATIENCE_S, POLL_S):
+        print(f"still under way after {PATIENCE_S:g} s, and cut: {connected(port)} requests", flush=True)
 
 
 if __name__ == "__main__":

@@ -22,12 +22,12 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
-from pathlib import Path
 from urllib.parse import quote
 
-from fournines.on_node.lib.openstack_rest import Json, Refusal, ask, cached_login
+from fournines.on_node.lib.errors import reported
+from fournines.on_node.lib.keystone import cached_login
+from fournines.on_node.lib.rest import ApiError, Json, ask
 
-TOKEN_CACHE = Path("/run/fournines/admin.token")
 REASON, HELD = "drained by fournines", "disabled by fournines for a restart"
 ARRIVE_S = 5.0   # until an instance that has just been scheduled shows its host, or an event takes effect
 RUNNING, PAUSED = 1, 3   # nova.compute.power_state
@@ -42,7 +42,7 @@ class Host:
         services = self._ask("GET", "/os-services?binary=nova-compute")["services"]
         own = [each for each in services if each["host"].partition(".")[0] == node]
         if not own:
-            raise Refusal(404, f"Nova has no compute service on {node}")
+            raise ApiError(404, f"Nova has no compute service on {node}")
         self._service = own[0]
         self._others = [each for each in services if each is not own[0]]
 
@@ -113,7 +113,7 @@ class Host:
             try:
                 self._ask("POST", f"/servers/{server}/action",
                           {"os-migrateLive": {"host": None, "block_migration": "auto"}})
-            except Refusal as refusal:
+            except ApiError as refusal:
                 refusals.append(refusal)
         if refusals:
             raise refusals[0]
@@ -122,7 +122,7 @@ class Host:
         """Attaching a port drops the MTU of the others from Nova's cache, and libvirt then refuses the
         migration (Nova's bug 2080531). This event fills the cache again. A site's policy may forbid it."""
         events = [{"name": "network-changed", "server_uuid": server} for server in servers]
-        with suppress(Refusal):
+        with suppress(ApiError):
             self._ask("POST", "/os-server-external-events", {"events": events})
             time.sleep(ARRIVE_S)
 
@@ -155,16 +155,14 @@ def _held(url: str, token: str) -> list[str]:
 def main(command: str, node: str, *ids: str) -> None:
     """Run one command. A failure is one line on standard error."""
     given = json.loads(os.environ["NOVA_HOST"])
-    try:
-        token = cached_login(given["login"], TOKEN_CACHE)[0]
+    with reported():
+        token = cached_login(given["login"]).text
         for name in [node] if node else _held(given["url"], token):
             host = Host(given["url"], token, name)
             commands: dict[str, Callable[[], object]] = {
                 "facts": host.facts, "disable": host.disable, "migrate": partial(host.migrate, *ids),
                 "enable": host.enable, "hold": host.hold, "release": host.release}
             print(json.dumps(commands[command](), separators=(",", ":")))
-    except (Refusal, OSError) as error:
-        sys.exit(str(error))
 
 
 if __name__ == "__main__":

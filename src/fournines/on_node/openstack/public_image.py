@@ -10,17 +10,19 @@ from __future__ import annotations
 import hashlib
 import json
 import shutil
-import subprocess
 import sys
 import urllib.request
 from collections.abc import Callable, Iterable, Iterator
+from functools import partial
 from http.client import HTTPException
 from pathlib import Path
 from urllib.parse import urlencode
 
-from fournines.on_node.lib.openstack_rest import Json, Refusal, ask, cached_login
+from fournines.on_node.lib.commands import run
+from fournines.on_node.lib.errors import Refused
+from fournines.on_node.lib.keystone import Token, cached_login
+from fournines.on_node.lib.rest import Json, ask
 
-TOKEN_CACHE = Path("/run/fournines/admin.token")
 CHUNK_BYTES = 1 << 20
 SPARE_BYTES = 1 << 30   # the database may be on the same file system
 SILENCE_S = 300.0
@@ -36,8 +38,8 @@ def downloaded(url: str, proxy: str) -> Iterator[bytes]:
             while chunk := answer.read(CHUNK_BYTES):
                 yield chunk
     except (OSError, HTTPException) as error:
-        raise Refusal(0, f"cannot download {url.partition('?')[0]}: {error}. If the controllers cannot reach "
-                         "it, download it yourself and write path") from None
+        raise Refused(f"cannot download {url.partition('?')[0]}: {error}. If the controllers cannot reach "
+                      "it, download it yourself and write path") from None
 
 
 def received(directory: Path) -> Iterator[bytes]:
@@ -48,13 +50,13 @@ def received(directory: Path) -> Iterator[bytes]:
 
 
 def require_room(directory: Path, size: int) -> None:
-    """Raises Refusal unless so many more bytes fit."""
+    """Raises ApiError unless so many more bytes fit."""
     if shutil.disk_usage(directory).free < size + SPARE_BYTES:
-        raise Refusal(0, f"the image would leave less than 1 GiB free in {directory}")
+        raise Refused(f"the image would leave less than 1 GiB free in {directory}")
 
 
 def store(chunks: Iterable[bytes], file: Path, checksum: str) -> None:
-    """Write the file. Raises Refusal if it has another checksum."""
+    """Write the file. Raises ApiError if it has another checksum."""
     algorithm, expected = checksum.lower().split(":")
     digest = hashlib.new(algorithm)
     with file.open("wb") as stored:
@@ -63,16 +65,11 @@ def store(chunks: Iterable[bytes], file: Path, checksum: str) -> None:
             digest.update(chunk)
             stored.write(chunk)
     if digest.hexdigest() != expected:
-        raise Refusal(0, f"the file has the checksum {algorithm}:{digest.hexdigest()}, not that of the "
-                         "cluster file. No image was created")
+        raise Refused(f"the file has the checksum {algorithm}:{digest.hexdigest()}, not that of the "
+                      "cluster file. No image was created")
 
 
-def qemu_img(*arguments: str | Path) -> str:
-    """Its output."""
-    done = subprocess.run(("qemu-img", *arguments), capture_output=True, text=True, check=False)
-    if done.returncode:
-        raise Refusal(0, done.stderr.strip())
-    return done.stdout
+qemu_img = partial(run, "qemu-img", timeout_s=None)
 
 
 def in_format(file: Path, declared: str, desired: str) -> Path:
@@ -82,9 +79,9 @@ def in_format(file: Path, declared: str, desired: str) -> Path:
         header = image.read(80).ljust(80, b"\0")
     is_qcow2 = header.startswith(b"QFI\xfb")
     if is_qcow2 != (declared == "qcow2"):
-        raise Refusal(0, f"the file is not {declared}: correct format, or unpack the file and write path")
+        raise Refused(f"the file is not {declared}: correct format, or unpack the file and write path")
     if is_qcow2 and (any(header[8:16]) or (header[7] >= 3 and header[79] & 4)):
-        raise Refusal(0, "the image refers to another file: flatten it with qemu-img convert")
+        raise Refused("the image refers to another file: flatten it with qemu-img convert")
     if declared == desired:
         return file
     extents = json.loads(qemu_img("map", "--output=json", "-f", declared, file))
@@ -93,17 +90,15 @@ def in_format(file: Path, declared: str, desired: str) -> Path:
     return file.with_name(desired)
 
 
-def upload(url: str, file: Path, image: Json, login: Callable[[], tuple[str, Json]]) -> None:
+def upload(url: str, file: Path, image: Json, login: Callable[[], Token]) -> None:
     """First delete what an interrupted attempt has left. An upload may outlast its token."""
     def send(method: str, path: str, body: Iterable[bytes], size: int, content_type: str) -> None:
-        request = urllib.request.Request(  # noqa: S310 - the URL is ours
-            url + path, body, {"X-Auth-Token": login()[0], "Content-Type": content_type,
-                               "Content-Length": str(size)}, method=method)
-        urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=SILENCE_S).close()
+        headers = {"X-Auth-Token": login().text, "Content-Type": content_type, "Content-Length": str(size)}
+        ask(method, url + path, body, headers, SILENCE_S)
 
-    token, described = login()
-    headers = {"X-Auth-Token": token}
-    query = urlencode({"tag": DRAFT_TAG, "owner": described["project"]["id"], "visibility": "private"})
+    token = login()
+    headers = {"X-Auth-Token": token.text}
+    query = urlencode({"tag": DRAFT_TAG, "owner": token.project, "visibility": "private"})
     for draft in ask("GET", f"{url}?{query}", None, headers, SILENCE_S)[0]["images"]:
         ask("DELETE", f"{url}/{draft['id']}", None, headers, SILENCE_S)
     incomplete = {"name": f"{image['name']} (incomplete)", "visibility": "private", "tags": [DRAFT_TAG],
@@ -127,8 +122,8 @@ def main() -> None:
         chunks = downloaded(given["source"], given["proxy"]) if given["source"] else received(directory)
         store(chunks, directory / "original", given["checksum"])
         file = in_format(directory / "original", given["format"], image["disk_format"])
-        upload(given["url"], file, image, lambda: cached_login(given["login"], TOKEN_CACHE))
-    except (Refusal, OSError, HTTPException) as error:
+        upload(given["url"], file, image, lambda: cached_login(given["login"]))
+    except (Refused, OSError) as error:
         sys.exit(f"image {image['name']}: {error}")
     finally:
         shutil.rmtree(directory, ignore_errors=True)

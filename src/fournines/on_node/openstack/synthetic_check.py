@@ -1,7 +1,7 @@
 """Log in and send one request to each API, on this node and through the VIPs. Print the results as JSON.
 
 The script is not installed. Each probe sends it on stdin, so it also works on nodes that an earlier version
-deployed, and cannot import ``openstack_rest``. Its settings are JSON in the variable ``FOURNINES_CHECK``:
+deployed. Its settings are JSON in the variable ``FOURNINES_CHECK``:
 
     routes     for each route, such as ``vip``:
         identity   Keystone's URL
@@ -22,107 +22,53 @@ from __future__ import annotations
 import http.client
 import json
 import os
-import re
-import socket
-import ssl
-import tempfile
 import threading
 import time
 from collections.abc import Callable, Mapping
-from contextlib import suppress
-from functools import cache, partial
+from email.message import Message
+from functools import partial
 from pathlib import Path
-from typing import Any, NamedTuple, TypeVar
+from typing import TypeVar
 from urllib.parse import urlsplit
 
-Json = dict[str, Any]
+from fournines.on_node.lib import addresses, rest
+from fournines.on_node.lib.keystone import Token, cached_login
+from fournines.on_node.lib.rest import ApiError, Json
+
 Key = TypeVar("Key")
 Value = TypeVar("Value")
 VARIABLE, KEYSTONE = "FOURNINES_CHECK", "keystone"
-DOMAIN = {"id": "default"}
 STAGGER_S = 0.25
 RETRY_PAUSE_S = 0.5
-# A page's own stylesheets and scripts, which another part of its server delivers.
-ASSETS = (re.compile(rb'<link [^>]*href="(/[^/"][^"]*\.css)"'),
-          re.compile(rb'<script [^>]*src="(/[^/"][^"]*\.js)"'))
-
-
-class Failure(Exception):
-    """A request failed. ``status`` is 0 if there was no response. The text contains nothing that was sent."""
-
-    def __init__(self, text: str, status: int = 0) -> None:
-        super().__init__(text)
-        self.status = status
-
-
-class Token(NamedTuple):
-    """``user`` and ``project`` are IDs."""
-
-    text: str
-    user: str
-    project: str
-
-
-@cache
-def tls_context(*, is_public: bool) -> ssl.SSLContext:
-    """One for all requests, because loading the trust store costs more than a request."""
-    context = ssl.create_default_context()
-    if is_public:   # Python 3.13 refuses some certificates that browsers and older clients accept
-        context.verify_flags &= ~ssl.VERIFY_X509_STRICT
-    return context
-
-
-def holds(address: str) -> bool:
-    """Whether this node has the address. Any address can be bound (ip_nonlocal_bind), but only a local one
-    can be connected from. Nothing is sent."""
-    with suppress(OSError), socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe:
-        probe.bind((address, 0))
-        probe.connect((address, 9))
-        return True
-    return False
 
 
 def send(url: str, headers: Mapping[str, str], timeout_s: float, body: Json | None = None, *,
-         public_vip: str = "") -> tuple[str, bytes]:
-    """GET, or POST ``body``. Return the header X-Subject-Token and the response's body.
-
-    With ``public_vip``, connect to that address. The certificate must still have the name in the URL."""
+         public_vip: str = "") -> rest.Response:
+    """GET, or POST ``body``. Raises ApiError, with a text that is short and the same for each user."""
     parts, method = urlsplit(url), "POST" if body else "GET"
     what = f"{method} {parts.scheme}://{parts.netloc}{parts.path if body else ''}"
-    context = tls_context(is_public=bool(public_vip)) if parts.scheme == "https" else None
-    connection = (http.client.HTTPSConnection(parts.netloc, timeout=timeout_s, context=context) if context
-                  else http.client.HTTPConnection(parts.netloc, timeout=timeout_s))
+    content = json.dumps(body).encode() if body else None
     try:
-        if public_vip:
-            connection.sock = socket.create_connection((public_vip, connection.port), timeout_s)
-            connection.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            if context:
-                connection.sock = context.wrap_socket(connection.sock, server_hostname=connection.host)
-        connection.request(method, parts._replace(scheme="", netloc="").geturl(),
-                           json.dumps(body) if body else None,
-                           {"Content-Type": "application/json", "Accept": "application/json", **headers})
-        response = connection.getresponse()
-        content = response.read()
+        response = rest.request(method, url, {**rest.JSON_HEADERS, **headers}, content, timeout_s,
+                                public_vip=public_vip)
     except TimeoutError:
-        raise Failure(f"{what}: no response within {timeout_s:g} s") from None
-    except (OSError, http.client.HTTPException) as error:
-        raise Failure(f"{what}: {getattr(error, 'strerror', None) or type(error).__name__}") from None
-    finally:
-        connection.close()
+        raise ApiError(0, f"{what}: no response within {timeout_s:g} s") from None
+    except rest.NO_RESPONSE as error:
+        raise ApiError(0, f"{what}: {getattr(error, 'strerror', None) or type(error).__name__}") from None
     if response.status >= http.client.BAD_REQUEST:
-        raise Failure(f"{what}: {response.status} {response.reason}", response.status)
-    return response.getheader("X-Subject-Token", ""), content
+        raise ApiError(response.status, f"{what}: {response.status} {response.reason}")
+    return response
 
 
 def load_assets(origin: str, page: bytes, timeout_s: float, public_vip: str = "") -> None:
     """GET the first stylesheet and the first script that a page names. An API's response names none."""
-    for pattern in ASSETS:
+    for pattern in (rest.STYLESHEET, rest.SCRIPT):
         if link := pattern.search(page):
             path = link[1].decode("ascii", "replace")
             try:
                 send(origin + path, {}, timeout_s, public_vip=public_vip)
-            except Failure as failure:
-                raise Failure(f"{failure}, for the page's {path}", failure.status) from None
+            except ApiError as failure:
+                raise ApiError(failure.status, f"{failure}, for the page's {path}") from None
 
 
 def public_vip_of(route: Json) -> str:
@@ -131,54 +77,26 @@ def public_vip_of(route: Json) -> str:
 
 
 def log_in(settings: Json, route: str, user: str) -> Token:
-    """A new token, in exchange for the kept one if that is still valid, else for the password."""
-    url, account = f"{settings['routes'][route]['identity']}/auth/tokens", settings["users"][user]
-    kept = Path(settings["tokens"], f"check-{user}.token")
+    """A new token, through that route."""
+    through = settings["routes"][route]
 
-    def issue(method: str, credentials: Json) -> Token:
-        scope = {"project": {"name": account["project"], "domain": DOMAIN}}
-        identity = {"methods": [method], method: credentials}
-        text, content = send(url, {}, settings["timeout_s"], {"auth": {"identity": identity, "scope": scope}},
-                             public_vip=public_vip_of(settings["routes"][route]))
-        try:
-            described = json.loads(content)["token"]
-            return Token(text, described["user"]["id"], described["project"]["id"])
-        except (ValueError, KeyError, TypeError):
-            raise Failure(f"POST {url}: the response is not a token") from None
+    def post(url: str, body: Json) -> tuple[Json, Message]:
+        response = send(url, {}, settings["timeout_s"], body, public_vip=public_vip_of(through))
+        return json.loads(response.content), response.headers
 
-    def with_password(user: str, password: str) -> Token:
-        return issue("password", {"user": {"name": user, "domain": DOMAIN, "password": password}})
-
-    try:
-        return issue("token", {"id": kept.read_text(encoding="ascii")})
-    except FileNotFoundError:
-        pass
-    except Failure as failure:
-        if not 400 <= failure.status < 500:
-            raise
-    try:
-        token = with_password(**account.get("own", {"user": user, "password": account["password"]}))
-    except Failure as failure:
-        if "own" not in account or failure.status != http.client.UNAUTHORIZED:
-            raise
-        token = with_password(user, account["password"])
-    with suppress(OSError):   # the next run logs in again
-        kept.parent.mkdir(exist_ok=True)
-        with tempfile.NamedTemporaryFile("w", encoding="ascii", dir=kept.parent, delete=False) as file:
-            file.write(token.text)
-        os.replace(file.name, kept)
-    return token
+    login = {"url": through["identity"], "user": user, **settings["users"][user]}
+    return cached_login(login, Path(settings["tokens"], f"check-{user}.token"), post)
 
 
-def staggered(tasks: Mapping[Key, Callable[[], Value]], timeout_s: float) -> dict[Key, Value | Failure]:
+def staggered(tasks: Mapping[Key, Callable[[], Value]], timeout_s: float) -> dict[Key, Value | ApiError]:
     """Run the tasks in turn, but start the next one beside a slow one. A burst would disturb a busy node, and
     a hung API must not delay the others."""
-    results: dict[Key, Value | Failure] = {}
+    results: dict[Key, Value | ApiError] = {}
 
     def run(key: Key) -> None:
         try:
             results[key] = tasks[key]()
-        except Failure as failure:
+        except ApiError as failure:
             results[key] = failure
 
     threads = [threading.Thread(target=run, args=(key,), daemon=True) for key in tasks]
@@ -188,7 +106,8 @@ def staggered(tasks: Mapping[Key, Callable[[], Value]], timeout_s: float) -> dic
     deadline = time.monotonic() + timeout_s + 1
     for thread in threads:
         thread.join(max(0.0, deadline - time.monotonic()))
-    return {key: results.get(key, Failure(f"no complete response within {timeout_s:g} s")) for key in tasks}
+    late = ApiError(0, f"no complete response within {timeout_s:g} s")
+    return {key: results.get(key, late) for key in tasks}
 
 
 def check(settings: Json, desired: list[tuple[str, str]]) -> dict[tuple[str, str], Json]:
@@ -207,7 +126,7 @@ def check(settings: Json, desired: list[tuple[str, str]]) -> dict[tuple[str, str
     def token_for(route: str, service: str, user: str) -> Token | None:
         own = tokens.get((route, user))
         if service == KEYSTONE:
-            if isinstance(own, Failure):
+            if isinstance(own, ApiError):
                 raise own
             return own or log_in(settings, route, user)
         others = (token for (_, owner), token in tokens.items() if owner == user)
@@ -223,13 +142,13 @@ def check(settings: Json, desired: list[tuple[str, str]]) -> dict[tuple[str, str
             path = path.format(user=token.user, project=token.project)
             headers = {**headers, "X-Auth-Token": token.text}
         began = time.monotonic()
-        _, content = send(asked["origin"] + path, headers, timeout_s, public_vip=public_vip)
+        content = send(asked["origin"] + path, headers, timeout_s, public_vip=public_vip).content
         load_assets(asked["origin"], content, timeout_s, public_vip)
         return {"ok": True, "reason": "", "seconds": round(time.monotonic() - began, 3)}
 
     results = staggered({key: partial(request, *key) for key in desired}, timeout_s)
     return {key: {"ok": False, "reason": str(result), "seconds": 0.0}
-            if isinstance(result, Failure) else result for key, result in results.items()}
+            if isinstance(result, ApiError) else result for key, result in results.items()}
 
 
 def report(settings: Json) -> Json:
@@ -242,7 +161,7 @@ def report(settings: Json) -> Json:
         results |= check(settings, failed)
     by_route: Json = {}
     for name, route in routes.items():
-        over_loopback = bool(route["vip"]) and holds(route["vip"])
+        over_loopback = bool(route["vip"]) and addresses.has(route["vip"])
         by_route[name] = {service: {**results[name, service], "over_loopback": over_loopback}
                           for service in route["requests"]}
     return by_route

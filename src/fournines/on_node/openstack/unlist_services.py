@@ -9,16 +9,15 @@ from __future__ import annotations
 import json
 import sys
 import urllib.parse
-from pathlib import Path
 
-from fournines.on_node.lib.openstack_rest import Json, Refusal, ask, cached_login
-
-TOKEN_CACHE = Path("/run/fournines/admin.token")   # that of cloud_records.py
+from fournines.on_node.lib.errors import reported
+from fournines.on_node.lib.keystone import cached_login
+from fournines.on_node.lib.rest import Json, ask
 
 
 def unlist(login: Json, entries: list[list[str]]) -> None:
     """Endpoints in other regions stay. Ours go last, because they tell a plan that work is left."""
-    issued = cached_login(login, TOKEN_CACHE)[0]
+    issued = cached_login(login).text
 
     def call(method: str, path: str, body: Json | None = None) -> Json:
         return ask(method, login["url"] + path, body, {"X-Auth-Token": issued})[0]
@@ -34,7 +33,5 @@ def unlist(login: Json, entries: list[list[str]]) -> None:
 
 
 if __name__ == "__main__":
-    try:
+    with reported():
         unlist(**json.load(sys.stdin))
-    except Refusal as refusal:
-        sys.exit(str(refusal))

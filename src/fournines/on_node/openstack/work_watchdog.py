@@ -21,9 +21,7 @@ Installed as /usr/lib/fournines/work_watchdog.py. The services' descriptions giv
 from __future__ import annotations
 
 import json
-import subprocess
 import sys
-import threading
 import time
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -32,8 +30,10 @@ from typing import Any
 
 import pymysql
 
-from fournines.on_node.ceph.rbd_watchers import may_be_open
-from fournines.on_node.lib.unit_status import UnitStatus
+from fournines.on_node.ceph import rbd_watchers
+from fournines.on_node.lib import commands, daemon, polling
+from fournines.on_node.lib.daemon import UnitStatus, log
+from fournines.on_node.lib.errors import Refused
 from fournines.on_node.openstack import cut_off, heat_stacks
 from fournines.on_node.openstack.heartbeats import Heartbeats
 
@@ -119,6 +119,7 @@ class Watchdog:
     def query(self, *statements: str, **arguments: str) -> Sequence[tuple[Any, ...]]:
         """Run statements in one session, and return the rows of the last. Raises MySQLError."""
         timeout_s = heat_stacks.SQL_TIMEOUT_S
+        daemon.allow(timeout_s * len(statements))
         connection = pymysql.connect(**self._settings.database, autocommit=True,
                                      connect_timeout=timeout_s, read_timeout=timeout_s)
         with connection, connection.cursor() as cursor:
@@ -130,16 +131,16 @@ class Watchdog:
         """For a state that lasts for many polls."""
         if text not in self._logged:
             self._logged.add(text)
-            print(text, flush=True)
+            log.warning(text)
 
     def silences(self) -> dict[str, int]:
         """For each host that has had a heartbeat: for how long all its daemons have been silent."""
         rows = [row for sql in self._settings.heartbeats for row in self.query(sql)]
-        self._heartbeats.observe({daemon: (beat, interval_s) for daemon, _, beat, interval_s in rows})
+        self._heartbeats.observe({name: (beat, interval_s) for name, _, beat, interval_s in rows})
         silent_s, by_host = self._heartbeats.silent_s(), dict[str, int]()
-        for daemon, host, _, _ in rows:
-            if self._heartbeats.latest[daemon] is not None:
-                by_host[host] = min(silent_s[daemon], by_host.get(host, silent_s[daemon]))
+        for name, host, _, _ in rows:
+            if self._heartbeats.latest[name] is not None:
+                by_host[host] = min(silent_s[name], by_host.get(host, silent_s[name]))
         return by_host
 
     def poll(self) -> None:
@@ -168,6 +169,16 @@ class Watchdog:
         if not silent and not self._unclaimed:
             self.status.answered(CINDER)
 
+    def poll_and_report(self) -> None:
+        """A lasting database error is logged once."""
+        try:
+            self.poll()
+        except pymysql.MySQLError as error:
+            self.log_once(f"cannot use {DATABASE}: {error}")
+            self.status.failed(DATABASE, error, "mariadb.service")
+        else:
+            self.status.answered(DATABASE)
+
     def resume_deletions(self) -> None:
         """Act on those that the last check saw too. cinder-volume takes a lock before it claims a deletion,
         so one error of its connection to etcd loses the request."""
@@ -175,7 +186,7 @@ class Watchdog:
         overdue = sorted(unclaimed & self._unclaimed)
         self._unclaimed = unclaimed
         for volume in overdue:
-            print(f"no daemon has claimed the deletion of volume {volume}: Cinder resumes it", flush=True)
+            log.warning(f"no daemon has claimed the deletion of volume {volume}: Cinder resumes it")
         if overdue and self.run((*self._settings.cinder_work, "resume", *overdue)):
             self._unclaimed.difference_update(overdue)
 
@@ -201,7 +212,7 @@ class Watchdog:
         if is_due and (closed := self._closed(claims)):
             self._cleaned_at[host] = time.monotonic()
             for claim in closed:
-                print(f"{host} is gone: Cinder cleans up {claim.partition(':')[2]}", flush=True)
+                log.warning(f"{host} is gone: Cinder cleans up {claim.partition(':')[2]}")
             self.run((*settings.cinder_work, "cleanup", *closed))
         if (closed := self._closed(backups)) and self.run((*settings.cinder_work, "flush", host)):
             self.fail_backups(host, closed)
@@ -211,13 +222,14 @@ class Watchdog:
         for backup in backups:
             for outcome, statements in self._settings.backup_repairs.items():
                 if self.query(*statements, "SELECT 1 FROM DUAL WHERE @id IS NOT NULL", host=host, id=backup):
-                    print(f"{host} is gone: backup {backup}: {outcome}", flush=True)
+                    log.warning(f"{host} is gone: backup {backup}: {outcome}")
 
     def _closed(self, rows: Sequence[tuple[Any, ...]]) -> list[str]:
         """Ceph is asked too, because a controller whose watchdog does not run keeps its jobs when cut off."""
         closed = []
         for job, place, name_id in rows:
-            if place and may_be_open(self._settings.rbd, place, name_id):
+            daemon.allow(rbd_watchers.TIMEOUT_S)
+            if place and rbd_watchers.may_be_open(self._settings.rbd, place, name_id):
                 self.log_once(f"volume {name_id} may still be open in Ceph, so it is left alone for now")
             else:
                 closed.append(job)
@@ -225,9 +237,10 @@ class Watchdog:
 
     def run(self, argv: Sequence[str]) -> bool:
         """Whether the command succeeded. A failure is logged."""
+        daemon.allow(COMMAND_S)
         try:
-            subprocess.run(argv, check=True, stdin=subprocess.DEVNULL, timeout=COMMAND_S)
-        except (OSError, subprocess.SubprocessError) as error:
+            log.info(commands.run(*argv, timeout_s=COMMAND_S))
+        except (OSError, Refused) as error:
             self.log_once(str(error))
             self.status.failed(CINDER, error)
             return False
@@ -241,31 +254,22 @@ def settle_departed(watchdog: Watchdog, settings: Settings, host: str) -> None:
     watchdog.keep_away(host)
     if settings.divert_unit:
         watchdog.run(("systemctl", "start", settings.divert_unit.format(host)))
-    end = time.monotonic() + ONE_RUN_S
-    while time.monotonic() < end:
-        time.sleep(POLL_S)
+    time.sleep(POLL_S)
+    for _ in polling.attempts(ONE_RUN_S - POLL_S, POLL_S):
         watchdog.settle(host)
 
 
 def main(path: str, host: str = "") -> None:
-    """Watch until stopped. A lasting database error is logged once."""
+    """Watch until stopped, or settle one host."""
     settings = Settings(**json.loads(Path(path).read_text(encoding="utf-8")))
     watchdog = Watchdog(settings)
     if host:
         settle_departed(watchdog, settings, host)
         return
     if settings.cut_off_units:   # in a thread, because a poll can block for minutes without a broker
-        arguments = (watchdog.is_in_touch, settings.cut_off_s, settings.cut_off_units)
-        threading.Thread(target=cut_off.watch, args=arguments, daemon=True).start()
-    while True:
-        try:
-            watchdog.poll()
-        except pymysql.MySQLError as error:
-            watchdog.log_once(f"cannot use {DATABASE}: {error}")
-            watchdog.status.failed(DATABASE, error, "mariadb.service")
-        else:
-            watchdog.status.answered(DATABASE)
-        time.sleep(POLL_S)
+        daemon.in_background(
+            lambda: cut_off.watch(watchdog.is_in_touch, settings.cut_off_s, settings.cut_off_units))
+    daemon.run(watchdog.poll_and_report, POLL_S)
 
 
 if __name__ == "__main__":

@@ -8,21 +8,19 @@ A bridge under ``ports`` takes a named interface without an address. It may be r
 from __future__ import annotations
 
 import json
-import subprocess
 import sys
+from functools import partial
 from pathlib import Path
 from typing import Any
 
+from fournines.on_node.lib import commands
+from fournines.on_node.lib.drained import DRAINED
+from fournines.on_node.lib.errors import reported
+
 UPLINK = "external_ids:fournines-uplink"
-DRAINED = Path("/var/lib/fournines/drained")
 
 
-def run(*argv: str) -> str:
-    """The output of a command. Ends the script with the command's own error if it fails."""
-    done = subprocess.run(argv, capture_output=True, text=True, check=False)
-    if done.returncode:
-        sys.exit(f"{' '.join(argv)}: {done.stderr.strip()}")
-    return done.stdout
+run = partial(commands.run, timeout_s=None)
 
 
 def vsctl(*words: str) -> str:
@@ -103,4 +101,5 @@ def configure(settings: dict[str, Any]) -> None:
 
 
 if __name__ == "__main__":
-    configure(json.loads(Path(sys.argv[1]).read_text(encoding="utf-8")))
+    with reported():
+        configure(json.loads(Path(sys.argv[1]).read_text(encoding="utf-8")))

@@ -10,35 +10,31 @@ Service Model.
 
 from __future__ import annotations
 
-import subprocess
 import sys
-import time
 from pathlib import Path
+
+from fournines.on_node.lib import commands, polling
+from fournines.on_node.lib.errors import Refused, reported
 
 LEAVE_WITHIN_S = 120
 
 
 def run(*argv: str) -> str:
-    """The output of a command. Ends the script with the command's own error if it fails."""
-    done = subprocess.run(argv, capture_output=True, text=True, check=False)
-    if done.returncode:
-        sys.exit(f"{' '.join(argv)}: {done.stderr.strip()}")
-    return done.stdout.strip()
+    """The output of a command, which may have to start a large database."""
+    return commands.run(*argv, timeout_s=None).strip()
 
 
 def leave(control: str, schema: str) -> None:
     """Return once the cluster has removed this member. ovsdb-server then closes the database."""
     appctl = ("ovn-appctl", "--timeout=10", "-t", control)
     run(*appctl, "cluster/leave", schema)
-    deadline = time.monotonic() + LEAVE_WITHIN_S
-    while schema in run(*appctl, "ovsdb-server/list-dbs").split():
-        status = subprocess.run((*appctl, "cluster/status", schema), capture_output=True, text=True,
-                                check=False)
+    for _ in polling.attempts(LEAVE_WITHIN_S, 0.5):
+        if schema not in run(*appctl, "ovsdb-server/list-dbs").split():
+            return
+        status = commands.attempt(*appctl, "cluster/status", schema)
         if "Status: left cluster" in status.stdout or "unknown cluster" in status.stderr:
             return
-        if time.monotonic() > deadline:
-            sys.exit(f"this member has not left {schema} after {LEAVE_WITHIN_S} s:\n{status.stdout}")
-        time.sleep(0.5)
+    raise Refused(f"this member has not left {schema} after {LEAVE_WITHIN_S} s:\n{status.stdout}")
 
 
 def main(unit: str, control: str, schema: str, path: str, *addresses: str) -> None:
@@ -52,4 +48,5 @@ def main(unit: str, control: str, schema: str, path: str, *addresses: str) -> No
 
 
 if __name__ == "__main__":
-    main(*sys.argv[1:])
+    with reported():
+        main(*sys.argv[1:])

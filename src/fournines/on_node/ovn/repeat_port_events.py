@@ -16,13 +16,13 @@ Installed as /usr/lib/fournines/repeat_port_events.py. Standard library only.
 from __future__ import annotations
 
 import json
-import subprocess
-import time
 from collections import Counter
 from collections.abc import Collection
+from functools import partial
 from typing import Any
 
-from fournines.on_node.lib.unit_status import UnitStatus
+from fournines.on_node.lib import commands, daemon
+from fournines.on_node.lib.daemon import UnitStatus, log
 
 POLL_S, TIMEOUT_S = 10.0, 20.0
 PATIENT_POLLS = 2   # they may only be slow
@@ -46,10 +46,10 @@ class NoAnswer(Exception):
 def output(subject: str, *argv: str) -> str:
     """Raises NoAnswer."""
     try:
-        done = subprocess.run(argv, capture_output=True, text=True, check=False, timeout=TIMEOUT_S)
-    except (subprocess.TimeoutExpired, OSError) as error:
+        done = commands.attempt(*argv, timeout_s=TIMEOUT_S)
+    except (commands.TimedOut, OSError) as error:
         raise NoAnswer(subject, error) from None
-    if done.returncode:
+    if done.returncode:   # the client of MariaDB first repeats the statement
         raise NoAnswer(subject, done.stderr.strip().rpartition("\n")[2])
     return done.stdout
 
@@ -97,21 +97,13 @@ def poll(polls: Counter[str], status: UnitStatus) -> None:
     """Poll once."""
     try:
         for port in due(polls, missed_ports(status)):
-            print(f"port {port} is up in OVN, but still awaited: repeating its event", flush=True)
+            log.warning(f"port {port} is up in OVN, but still awaited: repeating its event")
+            daemon.allow(2 * TIMEOUT_S)
             repeat_event(port)
     except NoAnswer as error:
         subject, reason = error.args
         status.failed(subject, reason, UNITS[subject])
 
 
-def main() -> None:
-    """Poll until terminated."""
-    polls: Counter[str] = Counter()
-    status = UnitStatus()
-    while True:
-        poll(polls, status)
-        time.sleep(POLL_S)
-
-
 if __name__ == "__main__":
-    main()
+    daemon.run(partial(poll, Counter(), UnitStatus()), POLL_S)

@@ -21,6 +21,9 @@ from pathlib import Path
 from xml.etree import ElementTree
 from xml.etree.ElementTree import Element, SubElement
 
+from fournines.on_node.lib.commands import attempt, run
+from fournines.on_node.lib.errors import reported
+
 OWN_PROPERTIES = {"have-watchdog", "dc-version", "cluster-infrastructure", "cluster-name", "last-lrm-refresh",
                   "maintenance-mode"}
 SETS = ("meta_attributes", "instance_attributes", "utilization")
@@ -77,7 +80,7 @@ def load(desired: dict[str, Element], which: str) -> int:
 def release() -> int:
     """Remove the watchdog settings before sbd stops, so that no lost member is assumed to be reset. A stopped
     Pacemaker needs no change, and would refuse to run without sbd if the others still relied on it."""
-    if subprocess.run(["systemctl", "is-active", "--quiet", "pacemaker.service"]).returncode:
+    if attempt("systemctl", "is-active", "--quiet", "pacemaker.service").returncode:
         return 0
     return bring(without_watchdog)
 
@@ -109,10 +112,7 @@ def read(text: str) -> Element:
 
 
 def query() -> Element:
-    answer = subprocess.run(["cibadmin", "--query"], capture_output=True, text=True)
-    if answer.returncode:
-        sys.exit(f"cibadmin --query: {answer.stderr.strip()}")
-    return read(answer.stdout)
+    return read(run("cibadmin", "--query"))
 
 
 def replace(now: Element, want: Element) -> str:
@@ -124,11 +124,11 @@ def replace(now: Element, want: Element) -> str:
         old, new = Path(folder, "old.xml"), Path(folder, "new.xml")
         old.write_text(ElementTree.tostring(now, encoding="unicode"))
         new.write_text(ElementTree.tostring(want, encoding="unicode"))
-        patch = subprocess.run(["crm_diff", "--original", old, "--new", new], capture_output=True, text=True)
+        patch = attempt("crm_diff", "--original", old, "--new", new)
         if patch.returncode not in (0, 1):
             return f"crm_diff: {patch.stderr.strip()}"
-        applied = subprocess.run(["cibadmin", "--patch", "--xml-pipe", "--sync-call"], input=patch.stdout,
-                                 capture_output=True, text=True)
+        applied = attempt("cibadmin", "--patch", "--xml-pipe", "--sync-call", stdin=patch.stdout,
+                          timeout_s=None)
         return applied.stderr.strip() or "cibadmin --patch failed" if applied.returncode else ""
 
 
@@ -157,7 +157,7 @@ def asked(tool: str, cib: Element, *options: str) -> subprocess.CompletedProcess
     with tempfile.NamedTemporaryFile("w", suffix=".xml") as file:
         file.write(ElementTree.tostring(cib, encoding="unicode"))
         file.flush()
-        return subprocess.run([tool, "--xml-file", file.name, *options], capture_output=True, text=True)
+        return attempt(tool, "--xml-file", file.name, *options, timeout_s=None)
 
 
 def describe(action: Element) -> str:
@@ -283,4 +283,5 @@ def keep_hands_off(old: Element, new: Element) -> None:
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    with reported():
+        sys.exit(main())

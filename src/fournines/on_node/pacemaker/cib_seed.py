@@ -5,11 +5,15 @@ Usage: cib_seed.py 5s. It creates an otherwise empty configuration with Pacemake
 nothing if one exists.
 """
 
+import grp
 import os
-import shutil
-import subprocess
+import pwd
 import sys
 from pathlib import Path
+
+from fournines.on_node.lib import files
+from fournines.on_node.lib.commands import run
+from fournines.on_node.lib.errors import reported
 
 CIB, OWNER, GROUP = Path("/var/lib/pacemaker/cib/cib.xml"), "hacluster", "haclient"
 
@@ -17,15 +21,13 @@ CIB, OWNER, GROUP = Path("/var/lib/pacemaker/cib/cib.xml"), "hacluster", "haclie
 def main() -> int:
     if CIB.exists():
         return 0
-    empty = subprocess.run(["cibadmin", "--empty"], capture_output=True, text=True, check=True).stdout
-    made = CIB.with_name(".cib.seed")
-    made.write_text(empty)
-    made.chmod(0o600)
-    shutil.chown(made, OWNER, GROUP)
-    made.rename(CIB)
-    return subprocess.run(["crm_attribute", "--type", "crm_config", "--name", "dc-deadtime",
-                           "--update", sys.argv[1]], env={**os.environ, "CIB_file": str(CIB)}).returncode
+    owner = pwd.getpwnam(OWNER).pw_uid, grp.getgrnam(GROUP).gr_gid
+    files.write(CIB, run("cibadmin", "--empty"), 0o600, owner=owner)
+    run("crm_attribute", "--type", "crm_config", "--name", "dc-deadtime", "--update", sys.argv[1],
+        env={**os.environ, "CIB_file": str(CIB)})
+    return 0
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    with reported():
+        sys.exit(main())

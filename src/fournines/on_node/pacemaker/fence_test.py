@@ -6,15 +6,15 @@ on standard input) or fence_test.py report. Devices that target this node are te
 """
 
 import json
-import os
 import re
 import socket
-import subprocess
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
+
+from fournines.on_node.lib import commands, files
 
 RECORD = Path("/var/lib/fournines/fencing.json")
 POWER = {0: "on", 2: "off"}   # exit codes of the action "status" in the fence agents' API
@@ -42,11 +42,10 @@ def ask(device: dict[str, Any], timeout_s: float) -> str:
     lines = "".join(f"{name}={value}\n" for name, value in device["parameters"].items())
     what = f"{device['name']} ({device['agent']} against {device['node']})"
     try:
-        said = subprocess.run([device["agent"]], input=f"{lines}action=status\n", capture_output=True,
-                              text=True, timeout=timeout_s)
+        said = commands.attempt(device["agent"], stdin=f"{lines}action=status\n", timeout_s=timeout_s)
     except FileNotFoundError:
         return f"{what}: there is no such agent on this node"
-    except subprocess.TimeoutExpired:
+    except commands.TimedOut:
         return f"{what}: no answer within {timeout_s:g} s"
     power = POWER.get(said.returncode)
     if power == "on":
@@ -75,12 +74,7 @@ def recorded() -> dict[str, Any]:
 
 
 def keep(record: dict[str, Any]) -> None:
-    temporary = RECORD.with_suffix(".new")
-    with open(temporary, "w", opener=lambda path, flags: os.open(path, flags, 0o600)) as file:
-        json.dump(record, file)
-        file.flush()
-        os.fsync(file.fileno())
-    temporary.replace(RECORD)
+    files.write(RECORD, json.dumps(record), 0o600)
 
 
 if __name__ == "__main__":

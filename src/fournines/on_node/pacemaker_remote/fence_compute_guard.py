@@ -14,12 +14,13 @@ from __future__ import annotations
 
 import json
 import socket
-import subprocess
 import sys
 import time
 from collections.abc import Mapping
 from xml.etree.ElementTree import fromstring
 
+from fournines.on_node.lib import polling
+from fournines.on_node.lib.commands import run
 from fournines.on_node.pacemaker_remote import node_attributes as attributes
 
 QUESTION, ANSWER, MANY_LOST = "fournines-question", "fournines-answer", "fournines-many-lost"
@@ -38,10 +39,6 @@ METADATA = """<?xml version="1.0" ?>
 <actions><action name="on"/><action name="off"/><action name="reboot"/><action name="monitor"/>
 <action name="metadata"/></actions>
 </resource-agent>"""
-
-
-def output(*argv: str) -> str:
-    return subprocess.run(argv, stdout=subprocess.PIPE, text=True, check=True).stdout
 
 
 def responds(address: str, port: int = PORT) -> bool:
@@ -72,7 +69,7 @@ def answer(member: str) -> None:
 
 def survey() -> tuple[dict[str, str], set[str]]:
     """The computes' addresses, and the members that can answer."""
-    resources, status = (fromstring(output(*argv)) for argv in (  # noqa: S314 - from root's tools
+    resources, status = (fromstring(run(*argv)) for argv in (  # noqa: S314 - from root's tools
         ("cibadmin", "--query", "--scope=resources"), ("crm_mon", "--one-shot", "--output-as=xml")))
     online = {each.get("name") for each in status.iterfind("nodes/node[@online='true'][@unclean='false']")}
     return ({each.get("id", ""): pair.get("value", "") for each in resources.iterfind("*[@type='remote']")
@@ -86,18 +83,17 @@ def ask(members: set[str]) -> dict[str, set[str] | None]:
     """By member: the computes that it cannot reach now, or None if it has not answered."""
     number = max(attributes.latest(QUESTION)[0], attributes.latest(ANSWER)[0]) + 1
     attributes.update(QUESTION, str(number))
-    end_s = time.monotonic() + ANSWERS_S
-    while True:
+    for _ in polling.attempts(ANSWERS_S, POLL_S):
         said = {member: attributes.numbered(value) for member, value in attributes.values(ANSWER).items()}
         fresh = {member: set(silent.split()) for member, (its, silent) in said.items() if its >= number}
-        if members <= fresh.keys() or time.monotonic() > end_s:
-            return {member: fresh.get(member) for member in members}
-        time.sleep(POLL_S)
+        if members <= fresh.keys():
+            break
+    return {member: fresh.get(member) for member in members}
 
 
 def in_service() -> set[str]:
     """The computes that are not fenced, drained or shut down."""
-    return {name for name, each in json.loads(output(BANS, "states")).items()
+    return {name for name, each in json.loads(run(BANS, "states")).items()
             if each["state"] != "offline" and not each["ban"]}
 
 

@@ -18,6 +18,8 @@ import sys
 import time
 from pathlib import Path
 
+from fournines.on_node.lib.files import sync_directory
+
 HELD, KEPT, BASE = "fournines-held", "fournines-evacuated", ".base"
 _INSTANCE = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}(_resize)?")
 _DISK = re.compile(r"disk(\.local|\.eph\d+)?")
@@ -65,9 +67,9 @@ def hold(instances: Path) -> None:
             for name, source in ((disk.name + BASE, base_of(disk, instances / "_base")), (disk.name, disk)):
                 if source and not (held / name).exists():
                     os.link(source, held / name)
-            sync(held)
-    sync(instances / HELD)
-    sync(instances)
+            sync_directory(held)
+    sync_directory(instances / HELD)
+    sync_directory(instances)
 
 
 def release(instances: Path) -> None:
@@ -75,14 +77,6 @@ def release(instances: Path) -> None:
     keep_deleted(instances)
     if (instances / HELD).exists():
         shutil.rmtree(instances / HELD)
-
-
-def sync(directory: Path) -> None:
-    handle = os.open(directory, os.O_RDONLY | os.O_DIRECTORY)
-    try:
-        os.fsync(handle)
-    finally:
-        os.close(handle)
 
 
 if __name__ == "__main__":

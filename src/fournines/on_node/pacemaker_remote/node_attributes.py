@@ -3,8 +3,9 @@ starts no transition. A member's attributes go when it leaves."""
 
 from __future__ import annotations
 
-import subprocess
 from xml.etree import ElementTree
+
+from fournines.on_node.lib.commands import attempt, run
 
 REFUSED = "fournines-refused-"
 """Followed by a compute's name: the time and the reason of the last refusal to fence it."""
@@ -12,15 +13,14 @@ REFUSED = "fournines-refused-"
 
 def values(name: str) -> dict[str, str]:
     """By member. Empty if no member has the attribute."""
-    said = subprocess.run(["attrd_updater", "--query", "--all", f"--name={name}", "--output-as=xml"],
-                          capture_output=True, text=True)
+    said = attempt("attrd_updater", "--query", "--all", f"--name={name}", "--output-as=xml")
     found = () if said.returncode else ElementTree.fromstring(said.stdout).iter("attribute")  # noqa: S314
     return {each.get("host", ""): each.get("value", "") for each in found if each.get("value")}
 
 
 def update(name: str, value: str) -> None:
     """Set this member's attribute."""
-    subprocess.run(["attrd_updater", "--private", f"--name={name}", f"--update={value}"], check=True)
+    run("attrd_updater", "--private", f"--name={name}", f"--update={value}")
 
 
 def numbered(value: str) -> tuple[int, str]:

@@ -18,7 +18,10 @@ from datetime import UTC, datetime
 from functools import cached_property
 from pathlib import Path
 
-from fournines.on_node.lib.openstack_rest import Json, Refusal, ask, cached_login
+from fournines.on_node.lib import polling
+from fournines.on_node.lib.errors import reported
+from fournines.on_node.lib.keystone import cached_login
+from fournines.on_node.lib.rest import ApiError, Json, ask
 
 SETTINGS, TOKEN_CACHE = Path("/etc/fournines/instance-recovery.json"), Path("/run/fournines/masakari.token")
 SEGMENT = "fournines"
@@ -102,7 +105,7 @@ class Records:
             if last is None or sent_at(last) < int(at):
                 try:
                     self._notify(node, int(at))
-                except Refusal as refusal:
+                except ApiError as refusal:
                     refusals.append(refusal)
         if refusals:
             raise refusals[0]
@@ -117,7 +120,7 @@ class Records:
 
     def _update_service(self, node: str, body: Json) -> None:
         if (service := self._services().get(node)) is None:
-            raise Refusal(404, f"Nova has no compute service on {node}")
+            raise ApiError(404, f"Nova has no compute service on {node}")
         self._nova("PUT", f"/os-services/{service['id']}", body)
 
     def end_maintenance(self, node: str) -> None:
@@ -134,14 +137,8 @@ class Records:
         """Nova refuses until nova-compute has started and removed its copies of the evacuated instances. A
         service that an operator disabled stays so."""
         enabled = {"status": "enabled"} if self._disabled(self._services().get(node, {})) else {}
-        end = time.monotonic() + CLEANED_UP_S
-        while True:
-            try:
-                return self._update_service(node, {"forced_down": False, **enabled})
-            except Refusal as refusal:
-                if refusal.status != 400 or time.monotonic() > end:
-                    raise
-            time.sleep(POLL_S)
+        polling.retried(lambda: self._update_service(node, {"forced_down": False, **enabled}), CLEANED_UP_S,
+                        POLL_S, is_lasting=lambda error: getattr(error, "status", 0) != 400)
 
 
 def sent_at(notification: Json) -> int:
@@ -152,8 +149,8 @@ def sent_at(notification: Json) -> int:
 def main(command: str, *arguments: str) -> None:
     """Run one command. A failure is one line on standard error."""
     settings = json.loads(SETTINGS.read_text(encoding="utf-8"))
-    try:
-        records = Records(settings, cached_login(settings["login"], TOKEN_CACHE)[0])
+    with reported():
+        records = Records(settings, cached_login(settings["login"], TOKEN_CACHE).text)
         if command == "facts":
             print(json.dumps(records.facts()))
         elif command == "evacuations":
@@ -164,8 +161,6 @@ def main(command: str, *arguments: str) -> None:
             records.report(*arguments)
         else:
             {"end-maintenance": records.end_maintenance, "enable": records.enable}[command](*arguments)
-    except (Refusal, OSError) as error:
-        sys.exit(str(error))
 
 
 if __name__ == "__main__":

@@ -15,13 +15,13 @@ from __future__ import annotations
 import copy
 import json
 import re
-import subprocess
 import sys
 import time
 from collections.abc import Callable
 from xml.etree import ElementTree
 from xml.etree.ElementTree import Element, SubElement
 
+from fournines.on_node.lib.commands import attempt
 from fournines.on_node.pacemaker_remote import node_attributes
 
 BAN = re.compile(r"fournines-ban-.+-(?:(drained)|(fenced)-(\d+))")
@@ -32,7 +32,7 @@ REFUSAL_S = 120   # Pacemaker tries again sooner, so an older refusal is from an
 
 def ask(*argv: str) -> Element:
     """The XML that one of Pacemaker's tools prints."""
-    said = subprocess.run(argv, capture_output=True, text=True)
+    said = attempt(*argv)
     if said.returncode:
         sys.exit(f"{argv[0]}: {said.stderr.strip() or 'Pacemaker is not running'}")
     return ElementTree.fromstring(said.stdout)  # noqa: S314 - from root's tools
@@ -163,9 +163,8 @@ def patch(now: Element, want: Element) -> str:
         old, new = f"{folder}/old.xml", f"{folder}/new.xml"
         ElementTree.ElementTree(now).write(old)
         ElementTree.ElementTree(want).write(new)
-        diff = subprocess.run(["crm_diff", "--original", old, "--new", new], capture_output=True, text=True)
-    said = subprocess.run(["cibadmin", "--patch", "--xml-pipe"], input=diff.stdout, capture_output=True,
-                          text=True)
+        diff = attempt("crm_diff", "--original", old, "--new", new)
+    said = attempt("cibadmin", "--patch", "--xml-pipe", stdin=diff.stdout)
     return f"cibadmin --patch: {diff.stderr.strip()} {said.stderr.strip()}" if said.returncode else ""
 
 

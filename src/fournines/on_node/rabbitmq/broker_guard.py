@@ -40,14 +40,15 @@ from __future__ import annotations
 
 import json
 import shutil
-import subprocess
 import sys
 import time
 from collections.abc import Collection, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+from enum import Enum
 from pathlib import Path
 
-from fournines.on_node.lib.unit_status import UnitStatus
+from fournines.on_node.lib import commands, daemon, files
+from fournines.on_node.lib.daemon import UnitStatus, log
 
 UNIT = "rabbitmq-server.service"
 STATE, QUEUES = "the broker's state", "the broker's queues"
@@ -57,7 +58,7 @@ SOONER = 1 / 3   # of the interval, while publishers are blocked: two full polls
 HUNG_S = 30   # RabbitMQ's own workaround starts after 20 s; normally the wait is brief
 PARTITIONED_S = 10  # RabbitMQ may pause or restart a broker by itself, which clears the partition
 AWAY_S = 180  # a higher-priority broker is unreachable while it restarts, which can take minutes
-ASK_TIMEOUT_S, RESTART_TIMEOUT_S = 6, 700
+ASK_TIMEOUT_S = 6
 HOME = "/var/lib/rabbitmq"   # it has the Erlang cookie
 DATA = Path(HOME, "mnesia")
 SHORT = Path("/run/fournines-broker-short-of-disk")   # exists while stopped; holds the bytes needed
@@ -101,12 +102,19 @@ Lasting = [Q || Q <- Down, lists:member(amqqueue:get_name(Q), Before)],
 [spawn(fun() -> rabbit_amqqueue:delete(Q, false, false, <<"fournines">>) end) || Q <- Lasting],
 io:format("~s", [lists:join(" ", [element(4, amqqueue:get_name(Q)) || Q <- Lasting])]).
 """
-WAS_PARTITIONED = "was partitioned from the others, and all serve"
-MEMORY_ALARM = "has the only memory alarm, which blocks all publishers"
-START_FAILED = "failed to start after a pause, but its VM still runs"
-OUTRANKS = "outranks the rest"
-WITHOUT_TABLES = "has waited for tables"
-SYNCHRONIZING = "has been synchronizing Erlang's global names"
+
+
+class Reason(Enum):
+    """Why the broker is restarted, in the words of the journal."""
+
+    IN_MINORITY = "serves in a minority"
+    MEMORY_ALARM = "has the only memory alarm, which blocks all publishers"
+    START_FAILED = "failed to start after a pause, but its VM still runs"
+    OUTRANKS = "is paused, though it reaches a majority and outranks the rest"
+    SUCCEEDS = f"is paused, though no broker has reached those that outrank it for {AWAY_S} s"
+    WAS_PARTITIONED = "was partitioned from the others, and all serve"
+    WITHOUT_TABLES = f"has waited for tables for {HUNG_S} s, while a majority serves"
+    SYNCHRONIZING = f"has been synchronizing Erlang's global names for {HUNG_S} s"
 
 
 @dataclass(frozen=True)
@@ -147,6 +155,11 @@ class Answer:
                 and (self.serving > 0 or not self.reached))
 
     @property
+    def all_serve(self) -> bool:
+        """Every member serves and sees a majority, although some may be partitioned from others."""
+        return self.running is not None and self.serving - self.in_minority + 1 == self.members
+
+    @property
     def is_complete(self) -> bool:
         """Every member serves, and none is partitioned."""
         return self.serving + 1 == self.members == self.running and not self.partitioned
@@ -171,10 +184,9 @@ def evaluate(address: str, expressions: str) -> str:
             "-fetch_stdout", "-no_result_term", "-e"]
     explained = EXPLAINED.format(expressions.strip().removesuffix("."), FAILED)
     try:
-        done = subprocess.run(argv, input=explained, capture_output=True, text=True, check=False,
-                              timeout=ASK_TIMEOUT_S, user="rabbitmq", group="rabbitmq",
-                              env={"HOME": HOME, "PATH": "/usr/bin:/bin"})
-    except (subprocess.TimeoutExpired, OSError, ValueError) as error:
+        done = commands.attempt(*argv, stdin=explained, timeout_s=ASK_TIMEOUT_S, user="rabbitmq",
+                                env={"HOME": HOME, "PATH": "/usr/bin:/bin"})
+    except (commands.TimedOut, OSError) as error:
         raise NoAnswer(error) from None
     if done.returncode or done.stdout.startswith(FAILED):
         raise NoAnswer(done.stdout or done.stderr or f"erl_call exited with {done.returncode}")
@@ -201,7 +213,7 @@ def sweep(address: str, status: UnitStatus) -> None:
         return
     status.answered(QUEUES)
     for queue in queues:
-        print(f"the unused queue {queue} is down: deleting it", flush=True)
+        log.warning(f"the unused queue {queue} is down: deleting it")
 
 
 def take_turn(address: str) -> bool:
@@ -210,7 +222,7 @@ def take_turn(address: str) -> bool:
     try:
         return evaluate(address, TURN).strip() == "true"
     except NoAnswer as error:
-        print(f"this broker cannot take its turn to restart: {error}", flush=True)
+        log.warning(f"this broker cannot take its turn to restart: {error}")
         return False
 
 
@@ -221,68 +233,69 @@ class Watch:
     broker: str
     brokers: Sequence[str]
     bad_polls: int = 0
-    syncing_since_s: float | None = None
-    loading_since_s: float | None = None
-    successor_since_s: float | None = None
-    partitioned_since_s: float | None = None
+    since_s: dict[Reason, float] = field(default_factory=dict)
+    """When each condition that must last became true."""
     was_partitioned: bool = False
     ran_without_alarm: bool = False
 
-    @property
-    def _higher_priority(self) -> Sequence[str]:
-        return self.brokers[:self.brokers.index(self.broker)]
+    def restart_reason(self, answer: Answer, now_s: float) -> Reason | None:
+        """Record a poll, and return the first reason for a restart. None applies after a single poll."""
+        reasons = (self._confirmed(answer), self._successor(answer, now_s), self._unhealed(answer, now_s),
+                   self._stuck_boot(answer, now_s))
+        return next(filter(None, reasons), None)
 
-    def restart_reason(self, answer: Answer, now_s: float) -> str:
-        """The reason for a restart, or an empty string. No reason applies after a single poll."""
-        heard = {self.broker, *answer.reached} & {*self.brokers}
-        enough = answer.paused and 2 * len(heard) > len(self.brokers)
-        unheard = [each for each in self._higher_priority if each not in heard]
-        self.ran_without_alarm = self.ran_without_alarm or (answer.running is not None
-                                                            and not answer.memory_alarm)
-        memory_alarm = answer.memory_alarm and answer.blocks_publishers and self.ran_without_alarm
-        is_bad = answer.serves_in_minority or memory_alarm or answer.failed or (enough and not unheard)
-        self.bad_polls = self.bad_polls + 1 if is_bad else 0
-        successor = enough and bool(unheard) and not {*unheard} & {*answer.beyond}
-        self.successor_since_s = _since(self.successor_since_s, successor, now_s)
-        all_serve = answer.running is not None and answer.serving - answer.in_minority + 1 == answer.members
-        self.partitioned_since_s = _since(self.partitioned_since_s, all_serve
-                                          and self.broker in answer.partitioned, now_s)
-        if self.partitioned_since_s is not None and now_s - self.partitioned_since_s >= PARTITIONED_S:
+    def _confirmed(self, answer: Answer) -> Reason | None:
+        """The reasons that need only ``CONFIRMATIONS`` polls in a row."""
+        if answer.running is not None and not answer.memory_alarm:
+            self.ran_without_alarm = True   # otherwise the last restart did not help
+        reason = None
+        if answer.serves_in_minority:
+            reason = Reason.IN_MINORITY
+        elif answer.memory_alarm and answer.blocks_publishers and self.ran_without_alarm:
+            reason = Reason.MEMORY_ALARM
+        elif answer.failed:
+            reason = Reason.START_FAILED
+        elif self._is_paused_beside_majority(answer) and self._higher_priority <= {*answer.reached}:
+            reason = Reason.OUTRANKS
+        self.bad_polls = self.bad_polls + 1 if reason else 0
+        return reason if self.bad_polls >= CONFIRMATIONS else None
+
+    def _successor(self, answer: Answer, now_s: float) -> Reason | None:
+        """The brokers with priority are not merely cut off from this one, but away."""
+        unreached = self._higher_priority - {*answer.reached}
+        are_away = bool(unreached) and unreached.isdisjoint(answer.beyond)
+        is_next = are_away and self._is_paused_beside_majority(answer)
+        return self._lasts(Reason.SUCCEEDS, is_next, AWAY_S, now_s)
+
+    def _unhealed(self, answer: Answer, now_s: float) -> Reason | None:
+        """A partitioned broker with priority goes first."""
+        is_partitioned = answer.all_serve and self.broker in answer.partitioned
+        if self._lasts(Reason.WAS_PARTITIONED, is_partitioned, PARTITIONED_S, now_s):
             self.was_partitioned = True
-        if self.bad_polls >= CONFIRMATIONS and answer.serves_in_minority:
-            return f"serves in a minority: it sees {answer.running} of {answer.members}"
-        if self.bad_polls >= CONFIRMATIONS and memory_alarm:
-            return MEMORY_ALARM
-        if self.bad_polls >= CONFIRMATIONS and answer.failed:
-            return START_FAILED
-        if self.bad_polls >= CONFIRMATIONS:
-            return f"is paused, though it reaches {', '.join(sorted(answer.reached))} and {OUTRANKS}"
-        if self.successor_since_s is not None and now_s - self.successor_since_s >= AWAY_S:
-            away_s = now_s - self.successor_since_s
-            return f"is paused, though no broker has reached {', '.join(unheard)} for {away_s:.0f} s"
-        if self.was_partitioned and all_serve and not {*answer.partitioned} & {*self._higher_priority}:
-            return WAS_PARTITIONED
-        return self._hung(answer, now_s)
+        is_next = self._higher_priority.isdisjoint(answer.partitioned)
+        return Reason.WAS_PARTITIONED if self.was_partitioned and answer.all_serve and is_next else None
 
-    def _hung(self, answer: Answer, now_s: float) -> str:
-        """What the boot is stuck on, or an empty string. Tables that are merely large cost only one restart,
-        because the watchdog waits for that restart to finish."""
-        self.syncing_since_s = _since(self.syncing_since_s, answer.syncing, now_s)
-        tables_available = answer.loading and 2 * answer.serving > len(self.brokers)
-        self.loading_since_s = _since(self.loading_since_s, tables_available, now_s)
-        if self.loading_since_s is not None and now_s - self.loading_since_s >= HUNG_S:
-            return f"{WITHOUT_TABLES} for {now_s - self.loading_since_s:.0f} s, while a majority serves"
-        if self.syncing_since_s is not None and now_s - self.syncing_since_s >= HUNG_S:
-            waited_s = now_s - self.syncing_since_s
-            return f"{SYNCHRONIZING} for {waited_s:.0f} s"
-        return ""
+    def _stuck_boot(self, answer: Answer, now_s: float) -> Reason | None:
+        """Tables that are merely large cost only one restart, because the watchdog waits for its end."""
+        could_load = answer.loading and 2 * answer.serving > len(self.brokers)
+        without_tables = self._lasts(Reason.WITHOUT_TABLES, could_load, HUNG_S, now_s)
+        synchronizing = self._lasts(Reason.SYNCHRONIZING, answer.syncing, HUNG_S, now_s)
+        return without_tables or synchronizing
 
+    def _lasts(self, reason: Reason, is_true: bool, for_s: float, now_s: float) -> Reason | None:
+        """The reason, once its condition has been true for that long."""
+        if not is_true:
+            self.since_s.pop(reason, None)
+            return None
+        return reason if now_s - self.since_s.setdefault(reason, now_s) >= for_s else None
 
-def _since(before_s: float | None, true: bool, now_s: float) -> float | None:
-    """When the condition became true, or None if it is false."""
-    if not true:
-        return None
-    return now_s if before_s is None else before_s
+    def _is_paused_beside_majority(self, answer: Answer) -> bool:
+        connected = {self.broker, *answer.reached} & {*self.brokers}
+        return answer.paused and 2 * len(connected) > len(self.brokers)
+
+    @property
+    def _higher_priority(self) -> set[str]:
+        return set(self.brokers[:self.brokers.index(self.broker)])
 
 
 def restart(*, gracefully: bool) -> None:
@@ -292,20 +305,15 @@ def restart(*, gracefully: bool) -> None:
     meanwhile (20 s were observed).
     """
     if not gracefully:
-        systemctl(*KILL)
-    systemctl("restart")
+        daemon.systemctl(*KILL, UNIT)
+    daemon.systemctl("restart", UNIT)
 
 
 def stop() -> None:
     """Kill the broker and keep it stopped. A graceful stop would write to the full disk and block publishers
     meanwhile (15 s were observed). systemd is told first, or it would restart the broker."""
-    systemctl("stop", "--no-block")
-    systemctl(*KILL)
-
-
-def systemctl(*words: str) -> None:
-    """Run systemctl on the broker's unit. The next poll shows the result."""
-    subprocess.run(["systemctl", *words, UNIT], check=False, timeout=RESTART_TIMEOUT_S)
+    daemon.systemctl("stop", "--no-block", UNIT)
+    daemon.systemctl(*KILL, UNIT)
 
 
 def has_room_again(short: Path, data: Path) -> bool:
@@ -317,33 +325,45 @@ def has_room_again(short: Path, data: Path) -> bool:
         return False
 
 
-def main(arguments: list[str]) -> int:
-    """Poll until terminated."""
-    address, poll_s, broker, *brokers = arguments
-    watch, swept_at, status = Watch(broker, brokers), time.monotonic(), UnitStatus()
-    while True:
+class Watchdog:
+    """Acts on the broker whose distribution port is at ``address``."""
+
+    def __init__(self, address: str, poll_s: float, broker: str, brokers: Sequence[str]) -> None:
+        self._address, self._poll_s = address, poll_s
+        self._watch, self._status = Watch(broker, brokers), UnitStatus()
+        self._swept_at_s = time.monotonic()
+
+    def poll(self) -> float:
+        """Poll once, and return the pause."""
         if has_room_again(SHORT, DATA):
-            print("this broker has enough disk space again: starting it", flush=True)
-            systemctl("start", "--no-block")
+            log.info("this broker has enough disk space again: starting it")
+            daemon.systemctl("start", "--no-block", UNIT)
             SHORT.unlink()
-        answer = ask(address, status)
+        watch, answer = self._watch, ask(self._address, self._status)
         reason = watch.restart_reason(answer, time.monotonic())
-        gracefully = reason == WAS_PARTITIONED
+        gracefully = reason is Reason.WAS_PARTITIONED
+        is_sweeper = answer.is_complete and watch.broker == watch.brokers[0]
         if answer.blocks_publishers and answer.disk_needed:
-            print(f"this broker has the only disk alarm, which blocks all publishers: {DATA} has less than "
-                  f"{answer.disk_needed // 10**6} MB free: stopping it until there is space", flush=True)
-            SHORT.write_text(str(answer.disk_needed), encoding="ascii")
+            log.error(f"this broker has the only disk alarm, which blocks all publishers: {DATA} has less "
+                      f"than {answer.disk_needed // 10**6} MB free: stopping it until there is space")
+            files.write(SHORT, str(answer.disk_needed), sync=False)
             stop()
-            watch = Watch(broker, brokers)
-        elif reason and (not gracefully or take_turn(address)):
-            print(f"this broker {reason}: restarting it", flush=True)
+            self._watch = Watch(watch.broker, watch.brokers)
+        elif reason and (not gracefully or take_turn(self._address)):
+            reached = ", ".join(sorted(answer.reached)) or "no other broker"
+            log.warning(f"this broker {reason.value}: restarting it. It reaches {reached}")
             restart(gracefully=gracefully)
-            watch = Watch(broker, brokers)
-        elif answer.is_complete and broker == brokers[0] and time.monotonic() - swept_at >= SWEEP_S:
-            swept_at = time.monotonic()
-            sweep(address, status)
-        time.sleep(float(poll_s) * (SOONER if answer.memory_alarm and watch.bad_polls else 1))
+            self._watch = Watch(watch.broker, watch.brokers)
+        elif is_sweeper and time.monotonic() - self._swept_at_s >= SWEEP_S:
+            self._swept_at_s = time.monotonic()
+            sweep(self._address, self._status)
+        return self._poll_s * (SOONER if answer.memory_alarm and self._watch.bad_polls else 1)
+
+
+def main(address: str, poll_s: str, broker: str, *brokers: str) -> None:
+    """Poll until terminated."""
+    daemon.run(Watchdog(address, float(poll_s), broker, brokers).poll, float(poll_s))
 
 
 if __name__ == "__main__":
-    sys.exit(main(sys.argv[1:]))
+    main(*sys.argv[1:])

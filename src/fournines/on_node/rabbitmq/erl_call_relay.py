@@ -18,6 +18,9 @@ import sys
 from contextlib import closing, suppress
 from functools import partial
 
+from fournines.on_node.lib import daemon
+from fournines.on_node.lib.daemon import log
+
 CONNECT_TIMEOUT_S = 10
 TCP_LENGTH, TLS_LENGTH = 2, 4
 CHALLENGE_REPLY, CHALLENGE_ACK = b"r", b"a"   # the last handshake message of the client and of the broker
@@ -49,7 +52,7 @@ async def relay(broker: str, identity: str, authority: str, from_client: asyncio
             from_broker, to_broker = await asyncio.wait_for(
                 asyncio.open_connection(host, int(port), ssl=context), CONNECT_TIMEOUT_S)
         except ssl.SSLError as problem:
-            print(f"no TLS connection to {broker}: {problem}", flush=True)
+            log.error(f"no TLS connection to {broker}: {problem}")
             return
         except OSError:   # the broker is stopped or hung, which the client reports
             return
@@ -62,11 +65,12 @@ async def relay(broker: str, identity: str, authority: str, from_client: asyncio
                 direction.cancel()
 
 
-async def main(port: str, broker: str, identity: str, authority: str) -> None:
-    """Serve until terminated."""
-    server = await asyncio.start_server(partial(relay, broker, identity, authority), "127.0.0.1", int(port))
-    await server.serve_forever()
+def main(port: str, broker: str, identity: str, authority: str) -> None:
+    """Serve until terminated. Each poll runs the event loop for a second."""
+    with asyncio.Runner() as runner:
+        runner.run(asyncio.start_server(partial(relay, broker, identity, authority), "127.0.0.1", int(port)))
+        daemon.run(lambda: runner.run(asyncio.sleep(1)), 0)
 
 
 if __name__ == "__main__":
-    asyncio.run(main(*sys.argv[1:]))
+    main(*sys.argv[1:])

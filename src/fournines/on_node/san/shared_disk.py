@@ -17,7 +17,9 @@ import uuid
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from fournines.on_node.lib.disk_content import Disk, Refused, file_system, holds, in_use, make_file_system
+from fournines.on_node.lib import files
+from fournines.on_node.lib.disk_content import Disk, file_system, holds, in_use, make_file_system
+from fournines.on_node.lib.errors import Refused
 
 SETTINGS = Path("/etc/fournines/san.json")
 RECORDS = Path("/var/lib/fournines/san")   # NAME.uuid: the accepted UUID; NAME.made: one chosen for mkfs here
@@ -80,12 +82,7 @@ def read_record(name: str) -> str:
 def write_record(name: str, value: str) -> None:
     """Atomically and durably."""
     RECORDS.mkdir(parents=True, exist_ok=True)
-    temporary = RECORDS / f"{name}.new"
-    with temporary.open("w", encoding="ascii") as file:
-        file.write(f"{value}\n")
-        file.flush()
-        os.fsync(file.fileno())
-    temporary.replace(RECORDS / name)
+    files.write(RECORDS / name, f"{value}\n")
 
 
 def make(disk: str, kind: str, new_uuid: str = "") -> None:

@@ -19,7 +19,9 @@ import sys
 from dataclasses import dataclass
 from pathlib import Path
 
-from fournines.on_node.lib.disk_content import Refused, holds, in_use, make_file_system, tool
+from fournines.on_node.lib.commands import run
+from fournines.on_node.lib.disk_content import holds, in_use, make_file_system
+from fournines.on_node.lib.errors import Refused
 
 ROOT, BY_UUID = Path("/srv/node"), Path("/dev/disk/by-uuid")
 ENABLED = Path("/etc/systemd/system/local-fs.target.wants")
@@ -56,7 +58,7 @@ class Device:
 
     def _mounted(self) -> str:
         os.listdir(self.directory)   # fails if XFS has shut the file system down
-        source = tool("findmnt", "--noheadings", "--output=SOURCE", "--mountpoint", str(self.directory))
+        source = run("findmnt", "--noheadings", "--output=SOURCE", "--mountpoint", str(self.directory))
         if not self._is_on(source.splitlines()[-1]):
             return f"{self.directory} has another file system mounted"
         enabled = (ENABLED / f"srv-node-{self.name}.mount").is_symlink()
@@ -72,7 +74,7 @@ class Device:
         return f"{self.path} is in use: {error}" if (error := in_use(self.path)) else BLANK
 
     def _is_on(self, path: str) -> bool:
-        found = tool("blkid", "--probe", "--match-tag=UUID", "--output=value", path, check=False)
+        found = run("blkid", "--probe", "--match-tag=UUID", "--output=value", path, check=False)
         return found.strip() == self.uuid
 
     def is_owned(self) -> bool:
@@ -111,7 +113,7 @@ def chown(devices: list[Device]) -> None:
     for device in devices:
         if os.path.ismount(device.directory) and not device.is_owned():
             device.directory.chmod(0o750)
-            tool("chown", "--recursive", "swift:swift", str(device.directory), timeout_s=CHOWN_TIMEOUT_S)
+            run("chown", "--recursive", "swift:swift", str(device.directory), timeout_s=CHOWN_TIMEOUT_S)
 
 
 def main() -> None:

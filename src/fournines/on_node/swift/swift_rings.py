@@ -23,8 +23,6 @@ import fcntl
 import hashlib
 import hmac
 import json
-import os
-import subprocess
 import sys
 import tempfile
 import time
@@ -35,6 +33,10 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from fournines.on_node.lib import commands
+from fournines.on_node.lib.errors import Refused
+from fournines.on_node.lib.files import write
+
 SWIFT, DEVICES = Path("/etc/swift"), Path("/srv/node")
 ARCHIVE, LOCK = Path("/var/lib/fournines/swift/rings.zip"), Path("/run/fournines-swift-rings.lock")
 LAYOUT, MANIFEST, SIGNATURE = "fournines-layout.json", "manifest.json", "manifest.hmac"
@@ -42,10 +44,6 @@ KINDS = ("account", "container", "object")
 OVERLOAD = 1000.0   # Swift uses only as much as it needs to keep replicas apart when zones are unequal
 WORTHWHILE = 1.0    # the gain in balance or dispersion, in percent, below which swift-ring-builder stops
 FETCH_TIMEOUT_S = 60
-
-
-class Refused(Exception):
-    """The operation is unsafe, or its input is damaged."""
 
 
 def digest(content: bytes) -> str:
@@ -118,22 +116,6 @@ def pack(path: Path, manifest: Mapping[str, Any], files: Mapping[str, bytes]) ->
     return Generation(path, complete)
 
 
-def write(path: Path, content: bytes) -> None:
-    """Replace a file atomically and durably. Swift reloads a ring when its modification time changes."""
-    unfinished = path.with_name(f".{path.name}.new")
-    with unfinished.open("wb") as file:
-        file.write(content)
-        file.flush()
-        os.fchmod(file.fileno(), 0o644)
-        os.fsync(file.fileno())
-    unfinished.replace(path)
-    directory = os.open(path.parent, os.O_RDONLY)
-    try:
-        os.fsync(directory)
-    finally:
-        os.close(directory)
-
-
 @contextmanager
 def workspace() -> Iterator[Path]:
     """A temporary directory, held while no other run changes the rings."""
@@ -162,10 +144,9 @@ def fetch(address: str, sources: list[str]) -> None:
         found, failures = [read(ARCHIVE)], []
         for number, source in enumerate(sources):
             copied = work / f"{number}.zip"
-            done = subprocess.run(
-                ("rsync", f"--address={address}", "--contimeout=10", f"--timeout={FETCH_TIMEOUT_S}",
-                 "--ignore-missing-args", f"rsync://{source}/rings/{ARCHIVE.name}", str(copied)),
-                capture_output=True, text=True, check=False)
+            done = commands.attempt(
+                "rsync", f"--address={address}", "--contimeout=10", f"--timeout={FETCH_TIMEOUT_S}",
+                "--ignore-missing-args", f"rsync://{source}/rings/{ARCHIVE.name}", copied, timeout_s=None)
             if done.returncode:
                 failures.append(f"{source}: {' '.join(done.stderr.split())}")
             else:

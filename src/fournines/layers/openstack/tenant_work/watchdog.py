@@ -15,6 +15,7 @@ from fournines.cluster.topology import Cluster, Node
 from fournines.findings import Severity
 from fournines.formats import systemd
 from fournines.layers.common import backends, oslo
+from fournines.layers.common.daemon_unit import AS_OTHER_USERS, NETWORK, daemon_unit
 from fournines.layers.common.layer import Site
 from fournines.layers.common.retired_units import retire
 from fournines.layers.openstack import agent_check, procedures, units
@@ -29,6 +30,7 @@ SETTINGS = "/etc/fournines/work-watchdog.json"
 DIVERT_UNIT, CINDER_SCRIPT = "fournines-divert-backups@{}.service", "/usr/lib/fournines/cinder_work.py"
 RUNS = "api.work_watchdog"
 _FORMER_UNIT = "fournines-stack-guard.service"
+_AS_CINDER = ("setpriv", "--reuid=cinder", "--regid=cinder", "--init-groups", "--reset-env")
 _SOCKET = "/run/mysqld/mysqld.sock"
 _READY_S, _SETTLE_S = 20.0, 600.0
 
@@ -84,7 +86,7 @@ def _settings(site: Site, node: Node) -> dict[str, object]:
         "backup_repairs": {repair.outcome: cinder.BACKUPS.transaction(repair, "%(id)s", cinder.ON_HOST)
                            for repair in cinder.BACKUPS.repairs},
         "rbd": rbd_commands(cluster) if has_cinder else {},
-        "cinder_work": ("runuser", "-u", "cinder", "--", *_cinder_command(site)) if has_cinder else (),
+        "cinder_work": (*_AS_CINDER, *_cinder_command(site)) if has_cinder else (),
         "divert_unit": DIVERT_UNIT if has_backups else "",
         # Only the node that has an active-passive database can read it.
         "diverters": (node.name,) if is_active_passive else site.controllers,
@@ -106,8 +108,14 @@ def _own_files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     """Those whose change restarts the watchdog."""
     return (script("openstack", SCRIPT),
             NodeFile(SETTINGS, (json.dumps(_settings(site, node), indent=1) + "\n").encode(), 0o600),
-            units.companion_file(site, UNIT, "root", "Settles the work of dead controllers",
-                                 (SCRIPT, SETTINGS), {"NotifyAccess": "main"}))
+            _unit(site))
+
+
+def _unit(site: Site) -> NodeFile:
+    """It runs the tools of Cinder and Heat as their users, who write below /var. rbd reads Cinder's key."""
+    return daemon_unit(site, UNIT, "Settles the work of dead controllers", (SCRIPT, SETTINGS), after=NETWORK,
+                       capabilities=(*AS_OTHER_USERS, "CAP_DAC_READ_SEARCH"),
+                       further={"ProtectSystem": "full", **site.release.unit_settings_of("root")})
 
 
 def contribute(site: Site) -> Contribution:
