@@ -48,6 +48,8 @@ def pytest_configure(config: pytest.Config) -> None:
 
 @pytest.hookimpl(wrapper=True)
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> Generator[None]:
+    if config.getoption("--record") and config.args_source is pytest.Config.ArgsSource.TESTPATHS:
+        results.drop_stale(results.FILE, {item.nodeid for item in items if selection.applies(item)})
     items[:] = selection.select(items, config.getoption("--area"))
     for item in items:
         if item.get_closest_marker("root") and os.geteuid() != 0:

@@ -6,7 +6,7 @@ import json
 import os
 import subprocess
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -19,7 +19,8 @@ Results = Mapping[str, Mapping[str, Any]]
 
 
 def read(file: Path = FILE) -> dict[str, dict[str, Any]]:
-    """By test: its ``result``, ``commit`` and ``seconds``, and ``kept_lab`` if it ran on one."""
+    """By test: its ``result``, ``commit`` and ``seconds``, and ``kept_lab`` if it ran on one. Its set-up,
+    which may have built a lab, is apart in ``build_seconds`` if that took a second or more."""
     return json.loads(file.read_text(encoding="utf-8")) if file.exists() else {}
 
 
@@ -48,14 +49,28 @@ class Recorder:
         result = next(outcome for outcome in ("failed", "skipped", "passed") if outcome in outcomes)
         if result == "passed" and all(phase.when != "call" for phase in self._phases):
             return   # with --setup-only, the test itself has not run
+        setup, *others = self._phases
         entry = {"result": result, "commit": self._commit,
-                 "seconds": round(sum(phase.duration for phase in self._phases), 1)}
+                 "seconds": round(sum(phase.duration for phase in others), 1)}
+        if setup.duration >= 1:
+            entry["build_seconds"] = round(setup.duration, 1)
         if os.environ.get("KEEP_LAB"):
             entry["kept_lab"] = True
-        results = {**read(self._file), report.nodeid: entry}
-        lines = (f" {json.dumps(test)}: {json.dumps(results[test])}" for test in sorted(results))
-        write_durably(self._file, ("{\n" + ",\n".join(lines) + "\n}\n").encode())
-        self._file.chmod(0o644)
+        write(self._file, {**read(self._file), report.nodeid: entry})
+
+
+def write(file: Path, results: Results) -> None:
+    """One line for each test, so that a diff shows what has run."""
+    lines = (f" {json.dumps(test)}: {json.dumps(results[test])}" for test in sorted(results))
+    write_durably(file, ("{\n" + ",\n".join(lines) + "\n}\n").encode())
+    file.chmod(0o644)
+
+
+def drop_stale(file: Path, tests: Collection[str]) -> None:
+    """Remove the results of tests that no longer exist. ``tests`` are the IDs of all that do."""
+    recorded = read(file)
+    if recorded.keys() - tests:
+        write(file, {test: entry for test, entry in recorded.items() if test in tests})
 
 
 def summary(tests: Sequence[str], results: Results) -> str:
@@ -70,4 +85,7 @@ def summary(tests: Sequence[str], results: Results) -> str:
     if len(entries) < len(tests):
         return outcome
     kept = " on a kept lab" if any(entry.get("kept_lab") for entry in entries) else ""
-    return f"{sum(entry['seconds'] for entry in entries) / 60:.0f} min{kept}: {outcome}"
+    build_s = sum(entry.get("build_seconds", 0) for entry in entries)
+    total_s = build_s + sum(entry["seconds"] for entry in entries)
+    building = f" ({build_s / 60:.0f} to build)" if build_s >= 60 else ""
+    return f"{total_s / 60:.0f} min{building}{kept}: {outcome}"

@@ -12,6 +12,7 @@ from pathlib import Path
 
 import pytest
 
+import gate
 import results
 
 LAB = Path(__file__).parent / "lab"
@@ -62,6 +63,10 @@ def area_of(item: pytest.Item) -> str:
     return area if release_of(item) == RELEASES[0] else f"{area}-{release_of(item)}"
 
 
+def areas_of(item: pytest.Item) -> set[str]:
+    return {area_of(item), "gate"} if gate.has(item.nodeid) else {area_of(item)}
+
+
 def applies(item: pytest.Item) -> bool:
     return all(release_of(item) in only.args for only in item.iter_markers("only_on"))
 
@@ -80,13 +85,13 @@ def select(items: list[pytest.Item], areas: str) -> list[pytest.Item]:
     items = [item for item in items if applies(item)]
     for item in items:
         mark(item)
-    desired, known = set(filter(None, areas.split(","))), {area_of(item) for item in items}
+    desired, known = set(filter(None, areas.split(","))), set().union(*map(areas_of, items))
     if desired == {"list"}:
         print(f"\n{listing(items, results.read())}")
         pytest.exit("listed the areas", returncode=0)
     if desired - known:
         raise pytest.UsageError(f"unknown area in {areas}; choose from: {', '.join(sorted(known))}")
-    return [item for item in items if not desired or area_of(item) in desired]
+    return [item for item in items if not desired or areas_of(item) & desired]
 
 
 def listing(items: list[pytest.Item], recorded: results.Results) -> str:
@@ -94,12 +99,13 @@ def listing(items: list[pytest.Item], recorded: results.Results) -> str:
     by_area: dict[str, list[pytest.Item]] = {}
     for item in items:
         if item.get_closest_marker("long"):
-            by_area.setdefault(area_of(item), []).append(item)
+            for area in areas_of(item):
+                by_area.setdefault(area, []).append(item)
     lines = [f"{'area':32}{'lab':20}last run"]
     for area, tests in sorted(by_area.items()):
         labs = {lab_of(test) or ("its own" if is_lab(test) else "none") for test in tests}
         summary = results.summary([test.nodeid for test in tests], recorded)
-        lines.append(f"{area:32}{', '.join(sorted(labs)):20}{summary}")
+        lines.append(f"{area:32}{'several' if len(labs) > 2 else ', '.join(sorted(labs)):20}{summary}")
     return "\n".join(lines)
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 from pathlib import Path
@@ -10,7 +11,8 @@ import pytest
 
 from fournines.lab.drivers.driver import Power
 from fournines.lab.requirements import findings
-from lab.controlplane import DEPLOY_TIMEOUT_S, ControlPlane, up_and_applied
+from lab import saved
+from lab.controlplane import DEPLOY_TIMEOUT_S, ControlPlane, removed_afterwards, up_and_applied
 from lab.labs import recipe_of
 
 Build = Callable[[str, str], AbstractContextManager[ControlPlane]]
@@ -22,9 +24,21 @@ def built(new_folder: Callable[[str], Path], name: str, release: str) -> Iterato
     recipe = recipe_of(name, release)
     if problems := findings(shared_disks=recipe.shared_disks):
         pytest.skip("; ".join(finding.summary for finding in problems))
-    with up_and_applied(new_folder(name), recipe.example, recipe.changes, recipe.before,
+    folder, is_saved = new_folder(name), recipe.is_saved and not os.environ.get("KEEP_LAB")
+    place = saved.place_of(name, recipe.example.read_text(), repr(recipe.changes), repr(recipe.later))
+    if is_saved and saved.is_usable(place):
+        with removed_afterwards(plane := saved.restore(place, folder)):
+            saved.boot(plane)
+            plane.wait_healthy(recipe.healthy_within_s)
+            plane.assert_no_plan()
+            yield plane
+        return
+    with up_and_applied(folder, recipe.example, recipe.changes, recipe.before,
                         reapply=False, later=recipe.later) as plane:
         plane.wait_healthy(recipe.healthy_within_s)
+        if is_saved:
+            saved.save(plane, place)
+            plane.wait_healthy(recipe.healthy_within_s)
         yield plane
 
 

@@ -30,6 +30,8 @@ class Recipe:
     healthy_within_s: float = HEALTHY_TIMEOUT_S
     later: Mapping[str, str] = field(default_factory=dict)
     """Changes for which the nodes get the packages, so that tests can apply them."""
+    is_saved: bool = False
+    """Later modules and runs start from a copy. That pays only for a lab that is slow and often built."""
 
 
 def with_services(*names: str) -> dict[str, str]:
@@ -54,7 +56,8 @@ def _controllers(release: str) -> Recipe:
 
 def _cloud(release: str) -> Recipe:
     return Recipe(_CLOUD, {"cluster: cloud": "cluster: cloudtest", **on_release(release)},
-                  later=with_services("swift", "designate", "horizon", "gnocchi", "ceilometer"))
+                  later=with_services("swift", "designate", "horizon", "gnocchi", "ceilometer"),
+                  is_saved=release == RELEASES[0])
 
 
 def _groups(release: str) -> Recipe:

@@ -16,6 +16,9 @@ import pytest
 import results
 from fournines import api
 from fournines.lab.drivers.driver import Power
+from fournines.layers import LAYERS
+from gate import GATE
+from lab.controlplane import changed
 from lab.holder import Holder, put_back
 from lab.labs import BY_RELEASE, LABS, recipe_of
 from selection import LAB, RELEASES
@@ -127,11 +130,28 @@ def test_a_run_adds_its_results_to_the_earlier_ones(tmp_path, monkeypatch):
     run("one", "a", "passed", "passed", "passed")
     run("two", "b", "passed", "passed", "failed")
     recorded = results.read(tmp_path / "results.json")
-    assert recorded == {"a": {"result": "passed", "commit": "one", "seconds": 120.0},
-                        "b": {"result": "failed", "commit": "two", "seconds": 120.0}}
-    assert results.summary(["a", "b"], recorded) == "4 min: 1 passed, 1 failed"
+    assert recorded == {"a": {"result": "passed", "commit": "one", "seconds": 80.0, "build_seconds": 40.0},
+                        "b": {"result": "failed", "commit": "two", "seconds": 80.0, "build_seconds": 40.0}}
+    assert results.summary(["a", "b"], recorded) == "4 min (1 to build): 1 passed, 1 failed"
     assert results.summary(["a", "c"], recorded) == "1 passed, 1 not recorded"
     assert results.summary(["c"], recorded) == "not recorded"
+    results.drop_stale(tmp_path / "results.json", {"b", "c"})
+    assert results.read(tmp_path / "results.json") == {"b": recorded["b"]}
+
+
+def test_the_gate_names_only_tests_that_exist_and_builds_every_layer(tmp_path):
+    modules = sorted({str(LAB / entry.partition("::")[0]) for entry in GATE})
+    done = subprocess.run([sys.executable, "-m", "pytest", "--collect-only", "-q", "--area=gate", *modules],
+                          cwd=ROOT, capture_output=True, text=True, check=True)
+    tests = [line.removeprefix("tests/lab/") for line in done.stdout.splitlines() if "::" in line]
+    assert [entry for entry in GATE if not any(test.startswith(entry) for test in tests)] == []
+    layers = set()
+    for test in tests:
+        name = re.search(r'on_lab\("([\w.-]+)"', (LAB / test.partition("::")[0]).read_text())[1]
+        recipe = recipe_of(name, next((each for each in RELEASES if f"[{each}" in test), RELEASES[0]))
+        (tmp_path / "cluster.yaml").write_text(changed(recipe.example.read_text(), recipe.changes))
+        layers |= set(api.load(tmp_path / "cluster.yaml").cluster.layers)
+    assert layers == {layer.name for layer in LAYERS}
 
 
 def awaited_phrases(tree):

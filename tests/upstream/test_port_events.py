@@ -56,7 +56,7 @@ HTTPServer(("127.0.0.1", 8774), Handler).serve_forever()
 """
 REQUEST = """
 import sys
-from fournines.on_node.lib.openstack_rest import ask, json
+from fournines.on_node.lib.rest import ask, json
 path, body = sys.argv[1:]
 headers = {"X-Roles": "admin,service", "X-Project-Id": "p1", "X-User-Id": "u1"}
 print(json.dumps(ask("POST", f"http://127.0.0.1:9696/v2.0/{path}", json.loads(body), headers, 120)[0]))
@@ -64,7 +64,7 @@ print(json.dumps(ask("POST", f"http://127.0.0.1:9696/v2.0/{path}", json.loads(bo
 POLLS = """
 import sys
 from collections import Counter
-from fournines.on_node.lib.unit_status import UnitStatus
+from fournines.on_node.lib.daemon import UnitStatus
 from fournines.on_node.ovn import repeat_port_events
 polls, status = Counter(), UnitStatus(patience_s=0)
 repeat_port_events.missed_ports(status)   # it raises what poll would only note

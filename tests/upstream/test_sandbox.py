@@ -11,7 +11,7 @@ def test_cinder_of_the_lock_reads_a_row_that_the_test_has_added(sandbox: Sandbox
                    volume_id="v1")
     version, status = sandbox.python("""
         from importlib import metadata
-        import fournines.on_node.lib.openstack_rest
+        import fournines.on_node.lib.rest
         from cinder import context, objects
         objects.register_all()
         from cinder.common.config import CONF

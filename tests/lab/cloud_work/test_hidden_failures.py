@@ -11,7 +11,7 @@ import pytest
 
 from fournines.layers.host import daemons
 from fournines.layers.rabbitmq.artifacts import WATCHDOG_QUESTION, WATCHDOG_UNIT
-from fournines.on_node.lib.unit_status import CANNOT_QUERY, PATIENCE_S
+from fournines.on_node.lib.daemon import CANNOT_QUERY, PATIENCE_S
 from lab.cloud import openstack
 from lab.cloud_work.tenant import sql
 from lab.conftest import eventually, on

@@ -9,7 +9,7 @@ import pytest
 
 from fournines.blueprint.requests import Reply, Run
 from fournines.errors import FourninesError
-from fournines.on_node.lib.openstack_rest import Refusal
+from fournines.on_node.lib.rest import ApiError
 from fournines.on_node.openstack import host_records
 from fournines.operations.backup import instances
 from fournines.operations.context import open_cluster
@@ -50,7 +50,7 @@ def test_the_script_waits_for_each_reboot_that_nova_accepted(monkeypatch) -> Non
     def ask(method: str, url: str, body: object, *_: object) -> tuple[object, object]:
         name = url.split("/")[3]
         if name == "resizing":
-            raise Refusal(409, "it is being resized")
+            raise ApiError(409, "it is being resized")
         if method == "GET":
             return {"server": {"OS-EXT-STS:task_state": tasks[name].pop(0)}}, {}
         asked.append((name, body))
