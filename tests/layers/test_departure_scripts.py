@@ -10,6 +10,7 @@ import pytest
 
 from fournines.on_node.etcd import etcd_join
 from fournines.on_node.glusterfs import images_bricks
+from fournines.on_node.lib.errors import Refused
 from fournines.on_node.lib.rest import ApiError
 from fournines.on_node.openstack import host_records
 
@@ -54,9 +55,9 @@ def test_a_command_that_waited_long_for_a_lost_peer_is_retried(monkeypatch) -> N
 
     monkeypatch.setattr(subprocess, "run", run)
     clock = SimpleNamespace(monotonic=lambda: now[0], sleep=lambda _: None)
-    monkeypatch.setattr(images_bricks, "time", clock)
+    monkeypatch.setattr(images_bricks.polling, "time", clock)
     assert images_bricks.gluster("volume", "remove-brick") == "success"
-    with pytest.raises(SystemExit, match="Another transaction"):
+    with pytest.raises(Refused, match="Another transaction"):
         images_bricks.gluster("volume", "remove-brick")
 
 
@@ -72,12 +73,12 @@ def test_a_peer_that_is_known_by_name_is_kept(monkeypatch) -> None:
 def test_an_etcd_member_without_data_starts_with_an_unused_identity(monkeypatch, own, expected) -> None:
     listed, changes = [{"ID": 1, "name": "b", "peerURLs": ["http://b"]}, *own], []
 
-    def etcdctl(argv: list[str], **_: object) -> None:
+    def etcdctl(*argv: str) -> None:
         changes.append(argv[1])
         listed[1:] = [{"ID": 7, "peerURLs": ["http://a"]}] if argv[1] == "add" else []
 
     monkeypatch.setattr(etcd_join, "members", lambda _: listed)
-    monkeypatch.setattr(subprocess, "run", etcdctl)
+    monkeypatch.setattr(etcd_join, "run", etcdctl)
     assert etcd_join.announce("a", "http://a", []) == "b=http://b,a=http://a"
     assert changes == expected
 

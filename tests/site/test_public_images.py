@@ -14,7 +14,8 @@ import pytest
 
 from fournines.blueprint.requests import SendFile
 from fournines.engine import execute_step
-from fournines.on_node.lib.rest import ApiError
+from fournines.on_node.lib.errors import Refused
+from fournines.on_node.lib.keystone import Token
 from fournines.on_node.openstack import public_image
 
 DISK = b"boot" * (5 << 18)
@@ -54,7 +55,7 @@ def test_a_file_beside_the_cluster_file_arrives_whole(site):
 
 
 def test_a_download_with_another_checksum_is_refused(server, tmp_path):
-    with pytest.raises(ApiError, match=CHECKSUM):
+    with pytest.raises(Refused, match=CHECKSUM):
         public_image.store(public_image.downloaded(f"{server[0]}/disk", ""), tmp_path / "copy", "sha256:00")
 
 
@@ -64,7 +65,7 @@ def test_it_is_converted_and_becomes_public_last(server, tool, tmp_path):
     (tmp_path / "disk").write_bytes(DISK)
     subprocess.run([tool, "convert", "-c", "-O", "qcow2", "disk", "image"], cwd=tmp_path, check=True)
     raw = public_image.in_format(tmp_path / "image", "qcow2", "raw")
-    public_image.upload(f"{url}/images", raw, {"name": "a"}, lambda: ("token", {"project": {"id": "admin"}}))
+    public_image.upload(f"{url}/images", raw, {"name": "a"}, lambda: Token("token", "user", "admin"))
     bodies = dict(requests)
     assert list(bodies) == ["GET", "DELETE", "POST", "PUT", "PATCH"]
     assert bodies["PUT"] == DISK
@@ -78,5 +79,5 @@ def test_it_is_converted_and_becomes_public_last(server, tool, tmp_path):
 def test_an_image_that_is_not_what_it_should_be_is_refused(tool, tmp_path, options, declared, words):
     (tmp_path / "disk").write_bytes(DISK)
     subprocess.run([tool, "create", "-f", "qcow2", "-o", options, "image", "1M"], cwd=tmp_path, check=True)
-    with pytest.raises(ApiError, match=words):
+    with pytest.raises(Refused, match=words):
         public_image.in_format(tmp_path / "image", declared, "raw")

@@ -18,7 +18,7 @@ FOLDER = Path(__file__).parents[1] / "on_node"
 _PACKAGE = "fournines.on_node"
 _SENT, _LAUNCHERS = "/run/fournines-scripts", "/usr/lib/fournines/bin"
 # Parsing the programs would add 0.2 s to every command. A test compares the result with the parser's.
-_IMPORT = re.compile(rf"^ *from ({re.escape(_PACKAGE)}[\w.]*) import (\([^)]*\)|.*)", re.MULTILINE)
+_IMPORT = re.compile(rf"^ *from ({re.escape(_PACKAGE)}[\w.]*) import (\([^)]*\)|[^#\n]*)", re.MULTILINE)
 _QUOTES = "'''"
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import base64
 import json
+import subprocess
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -167,7 +168,8 @@ def test_only_an_osd_with_a_failed_disk_may_be_down(down, holds):
 ])
 def test_a_disk_in_use_is_found(monkeypatch, child, reason):
     printed = {"findmnt": "/dev/in-fstab\n", "dmsetup": "1\n"}
-    monkeypatch.setattr(wipe_disk, "output", lambda program, *words, check=True: printed.get(program, ""))
+    monkeypatch.setattr(subprocess, "run",
+                        lambda argv, **_: subprocess.CompletedProcess(argv, 0, printed.get(argv[0], "")))
     disk = {"name": "/dev/xa", "type": "disk", "mountpoints": [None]}
     assert list(wipe_disk.uses([disk])) == []
     assert reason in "".join(wipe_disk.uses([disk, {**disk, "name": "/dev/xa1", **child}]))

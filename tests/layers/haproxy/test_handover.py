@@ -15,6 +15,7 @@ from fournines.blueprint.snapshot import Snapshot
 from fournines.layers.common.layer import Site
 from fournines.layers.haproxy import artifacts, health, maintenance
 from fournines.on_node.haproxy import handover
+from fournines.on_node.lib import polling
 
 SCENE = Path(__file__).with_name("handover_scene.py")
 SOCKETS = """\
@@ -68,8 +69,9 @@ def test_only_established_api_connections_from_outside_count(served: Site) -> No
 
 def test_a_hold_is_short_and_repeated_before_the_role_moves_anyway(served: Site, monkeypatch) -> None:
     now, held, moves = [0.0], [], []
-    monkeypatch.setattr(handover, "time", SimpleNamespace(
-        monotonic=lambda: now[0], sleep=lambda seconds: now.append(now.pop() + seconds)))
+    clock = SimpleNamespace(monotonic=lambda: now[0], sleep=lambda seconds: now.append(now.pop() + seconds))
+    for module in (handover, polling):
+        monkeypatch.setattr(module, "time", clock)
     monkeypatch.setattr(handover, "nft", lambda table="": held.append(now[0]) or True)
     handover.when_quiet(handover.Settings(**json.loads(settings_text(served))), "syn", lambda: False,
                         lambda: moves.append(len(held)))

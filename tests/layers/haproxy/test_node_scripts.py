@@ -47,7 +47,7 @@ def test_a_vip_left_behind_is_removed_from_any_interface_and_nothing_else_is() -
         ip address add 192.0.2.101/32 dev left
         ip address add 192.0.2.101/32 dev right
         mkdir -p /run/fournines/vrrp; echo MASTER > /run/fournines/vrrp/internal
-        {NODE}/vip_addresses.py release 192.0.2.101 192.0.2.102 >&2
+        {sys.executable} {NODE}/vip_addresses.py release 192.0.2.101 192.0.2.102 >&2
         ls -A /run/fournines/vrrp
         ip -4 -o address show | grep -o 'inet [0-9./]*'""")
     assert done.returncode == 0, done.stderr
@@ -76,13 +76,13 @@ def test_the_interface_of_a_network_is_the_one_with_the_node_s_address() -> None
     done = in_namespaces(f"""
         ip link add left type veth peer name right
         ip address add 192.0.2.11/24 dev left
-        {NODE}/vip_addresses.py prepare management=192.0.2.11
+        {sys.executable} {NODE}/vip_addresses.py prepare management=192.0.2.11
         cat /run/fournines/interfaces/management.conf""")
     assert done.stdout == "interface left\n", done.stderr
 
 
 def test_keepalived_does_not_start_before_its_address_is_there() -> None:
-    done = in_namespaces(f"{NODE}/vip_addresses.py prepare management=192.0.2.11")
+    done = in_namespaces(f"{sys.executable} {NODE}/vip_addresses.py prepare management=192.0.2.11")
     assert done.returncode == 1
     assert "no interface has 192.0.2.11 (management)" in done.stderr
 

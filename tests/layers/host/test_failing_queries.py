@@ -16,7 +16,7 @@ import pytest
 from drills.servers import RABBITMQ, listens, rabbitmq, until
 from fournines.blueprint.snapshot import Snapshot
 from fournines.layers.host import daemons
-from fournines.on_node.lib import unit_status
+from fournines.on_node.lib import daemon
 from fournines.on_node.lib.daemon import UnitStatus
 from fournines.on_node.rabbitmq import broker_guard
 from loopback import free_port
@@ -41,7 +41,7 @@ class Systemd:
 def systemd(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Systemd]:
     """All units are active, except ``stopped.service``."""
     monkeypatch.setenv("NOTIFY_SOCKET", str(tmp_path / "notify"))
-    monkeypatch.setattr(unit_status, "is_active", lambda unit: unit != "stopped.service")
+    monkeypatch.setattr(daemon, "is_active", lambda unit: unit != "stopped.service")
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as link:
         link.bind(str(tmp_path / "notify"))
         yield Systemd(link)
@@ -72,7 +72,7 @@ def test_neither_a_brief_failure_nor_a_stopped_subject_is_reported(systemd: Syst
 
     def fail_at(now_s: float, unit: str = "running.service") -> None:
         with monkeypatch.context() as patch:
-            patch.setattr(unit_status.time, "monotonic", lambda: now_s)
+            patch.setattr(daemon.time, "monotonic", lambda: now_s)
             status.failed("the broker", "refused", unit)
 
     fail_at(0)

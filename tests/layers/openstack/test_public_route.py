@@ -18,7 +18,7 @@ from fournines.cluster.tls import authority, pem
 from fournines.engine.observe import consulted
 from fournines.layers.openstack import synthetic_requests
 from fournines.layers.openstack.synthetic_requests import PUBLIC, RESPONSES, VIP, Get, Response, Route
-from fournines.on_node.openstack import synthetic_check
+from fournines.on_node.lib import addresses
 
 EXAMPLES = Path(__file__).parents[3] / "examples"
 NAME, LOOPBACK = "cloud.invalid", "127.0.0.1"
@@ -103,7 +103,7 @@ def test_every_api_fails_by_itself_while_the_public_login_is_refused(server, tmp
 
 
 def test_a_node_holds_only_its_own_addresses():
-    assert (synthetic_check.holds(LOOPBACK), synthetic_check.holds("192.0.2.1")) == (True, False)
+    assert (addresses.has(LOOPBACK), addresses.has("192.0.2.1")) == (True, False)
 
 
 @pytest.mark.parametrize(("holder", "others", "truth"), [

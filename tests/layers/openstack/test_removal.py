@@ -8,6 +8,7 @@ from fournines.blueprint.snapshot import Snapshot
 from fournines.layers.openstack import health
 from fournines.layers.openstack.lifecycle.removal import Unlisted
 from fournines.layers.openstack.services.keystone import records
+from fournines.on_node.lib.keystone import Token
 from fournines.on_node.openstack import unlist_services
 
 
@@ -23,7 +24,7 @@ def test_only_the_endpoints_of_our_region_go(monkeypatch, regions, expected) -> 
                 "endpoints": [{"id": at, "region_id": region} for at, region in enumerate(regions)]}, {}
 
     monkeypatch.setattr(unlist_services, "ask", ask)
-    monkeypatch.setattr(unlist_services, "cached_login", lambda *_: ("token", {}))
+    monkeypatch.setattr(unlist_services, "cached_login", lambda login: Token("token", "user", "project"))
     unlist_services.unlist({"url": ""}, [["image", "One"]])
     assert sent == expected
 

@@ -56,7 +56,7 @@ def origin(tmp_path):
 
 def test_a_page_fails_both_checks_until_its_stylesheet_exists(origin, tmp_path):
     assert errands.missing_stylesheet(f"{origin}/auth/login/", PAGE) == f"{origin}/static/a.css: 404"
-    with pytest.raises(synthetic_check.Failure, match=r"404.*/static/a\.css"):
+    with pytest.raises(synthetic_check.ApiError, match=r"404.*/static/a\.css"):
         synthetic_check.load_assets(origin, PAGE, 5.0)
 
     (tmp_path / "static/a.css").touch()

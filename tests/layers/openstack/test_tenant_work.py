@@ -95,7 +95,7 @@ def test_a_node_that_is_cut_off_or_frozen_for_too_long_ends_its_jobs(monkeypatch
             raise KeyboardInterrupt
 
     monkeypatch.setattr(cut_off, "time", SimpleNamespace(monotonic=lambda: now.seconds, sleep=sleep))
-    monkeypatch.setattr(cut_off.subprocess, "run", lambda *_, **__: killed.append(now.seconds))
+    monkeypatch.setattr(cut_off.daemon, "systemctl", lambda *_, **__: killed.append(now.seconds))
     with pytest.raises(KeyboardInterrupt):
         cut_off.watch(lambda: checks[now.place] != "-", CUT_OFF_S, ["a.service"])
     assert killed == killed_at_s

@@ -65,7 +65,7 @@ def cluster(monkeypatch) -> Cluster:
     monkeypatch.setattr(agent, "survey", lambda: ({name: name for name in made.computes}, set(MEMBERS)))
     monkeypatch.setattr(agent, "in_service", lambda: made.in_service)
     monkeypatch.setattr(agent, "responds", made.responds)
-    monkeypatch.setattr(agent, "time", made)
+    monkeypatch.setattr(agent.polling, "time", made)
     return made
 
 
@@ -140,7 +140,7 @@ def test_only_online_members_with_the_clone_are_asked(monkeypatch):
                        '<node name="ctl2" online="false" unclean="true"/>'
                        '<node name="ctl3" online="true" unclean="false"/></nodes>'
                        f"<resources><clone>{running}</clone></resources></pacemaker-result>"}
-    monkeypatch.setattr(agent, "output", lambda program, *_: said[program])
+    monkeypatch.setattr(agent, "run", lambda program, *_: said[program])
     assert agent.survey() == ({"cmp1": "192.0.2.21"}, {"ctl1"})
     assert (compute_reach.CONDITION, agent.BANS) == (artifacts.CONDITION, artifacts.BANS)
 
