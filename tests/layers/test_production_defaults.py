@@ -11,6 +11,7 @@ from xml.etree import ElementTree
 
 import pytest
 
+from fournines.blueprint import replies
 from fournines.blueprint.scripts import script
 from fournines.blueprint.snapshot import Snapshot, Unreadable
 from fournines.cluster.rules import advice
@@ -115,7 +116,7 @@ def test_each_controller_purges_in_its_own_hours(blueprint):
 
 
 def test_a_failed_purge_is_reported(blueprint):
-    values = {node: {purge.RESULT: purge.parse_result({"stdout": f"{result}\n"})}
+    values = {node: {purge.RESULT: replies.stripped({"stdout": f"{result}\n"})}
               for node, result in zip(CONTROLLERS, ("success", "timeout", "success"), strict=True)}
     found = evaluated(blueprint, "last purge", values)
     assert found.truth is False

@@ -8,6 +8,7 @@ import subprocess
 
 import pytest
 
+from fournines.blueprint import replies
 from fournines.layers.host import unattended, updates
 from fournines.layers.host.updates import Update
 from fournines.on_node.host import package_updates
@@ -85,7 +86,7 @@ def test_apt_reads_our_setting_after_debians(tool, tmp_path):
         environment = {"APT_CONFIG": str(tmp_path / "apt.conf"), "PATH": f"{tmp_path}:{os.defpath}"}
         done = subprocess.run(unattended.probe(("a",)).requests["a"].argv, env=environment, check=True,
                               capture_output=True, text=True)
-        return unattended.parse_enabled({"stdout": done.stdout})
+        return replies.words({"stdout": done.stdout})
 
     assert enabled() == ("unattended-upgrades",)
     setting = unattended.step(("a",)).do["a"][0]

@@ -8,11 +8,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.predicate import Either, Fact, Not, OnEvery, Test
 from fournines.blueprint.requests import JsonValue, Request, Unit, UnitFacts
 from fournines.blueprint.resources import PACEMAKER_UNIT, Runs, runs_on_one
-from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Gate, On, Step
 
 _SEEN_S = 30.0
@@ -36,17 +37,11 @@ class Boot:
 
 def parse_boot(reply: JsonValue) -> Boot:
     """Parse a ``UnitFacts`` reply that includes Pacemaker's unit."""
-    if not isinstance(reply, dict):
-        raise Unreadable("not a table of units")
-    units = {name: facts for name, facts in reply.items() if isinstance(facts, dict)}
-    if len(units) < len(reply):
-        raise Unreadable("not a table of units")
-    pacemaker = units.pop(PACEMAKER_UNIT, {})
-    return Boot(
-        tuple(name for name, facts in units.items() if str(facts.get("enabled", "")).startswith("enabled")),
-        tuple(name for name, facts in units.items()
-              if facts.get("active", "inactive") not in ("inactive", "failed")),
-        pacemaker.get("active", "inactive") != "inactive")
+    units = replies.units(reply)
+    pacemaker = units.pop(PACEMAKER_UNIT, None)
+    enabled = tuple(name for name, unit in units.items() if unit.enabled.startswith("enabled"))
+    running = tuple(name for name, unit in units.items() if not unit.is_stopped)
+    return Boot(enabled, running, pacemaker is not None and pacemaker.active != "inactive")
 
 
 @dataclass(frozen=True, slots=True)

@@ -5,12 +5,12 @@ Health checks on the node read the file too, so the node gets no work after a re
 
 from __future__ import annotations
 
-import base64
 from collections.abc import Iterable
 from dataclasses import dataclass
 
+from fournines.blueprint import replies
 from fournines.blueprint.predicate import Evaluation, Predicate
-from fournines.blueprint.requests import JsonValue, ReadFile
+from fournines.blueprint.requests import ReadFile
 from fournines.blueprint.snapshot import Probe, Snapshot
 
 MARK, PROBE = "/var/lib/fournines/drained", "host.drained"
@@ -28,14 +28,16 @@ def read_by(node: str, script: str) -> Probe:
     return Probe(f"{PROBE} is read by {script}", {node: ReadFile(script)}, _names_mark)
 
 
-def _names_mark(reply: JsonValue) -> bool:
-    return isinstance(reply, dict) and MARK.encode() in base64.b64decode(str(reply["content"]))
+@replies.file
+def _names_mark(script: bytes | None) -> bool:
+    return script is not None and MARK.encode() in script
 
 
-def _parse(reply: JsonValue) -> str:
-    if not isinstance(reply, dict):
+@replies.file
+def _parse(mark: bytes | None) -> str:
+    if mark is None:
         return NO
-    return FULLY if base64.b64decode(str(reply["content"])).strip() == FULLY.encode() else PARTLY
+    return FULLY if mark.strip() == FULLY.encode() else PARTLY
 
 
 def drained_nodes(snapshot: Snapshot) -> dict[str, str]:

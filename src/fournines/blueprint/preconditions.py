@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from fournines.blueprint import replies
 from fournines.blueprint.predicate import Fact, Predicate, Test
-from fournines.blueprint.requests import JsonValue, Run
-from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.requests import Run
+from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import On, Step
 
 # $1: the directory, $2: a file system type, the rest: tests for find(1). findmnt reads only the mount table,
@@ -32,16 +33,9 @@ def first_entry(name: str, nodes: Iterable[str], directory: str, *, unless_mount
     find(1).
     """
     request = Run(("sh", "-c", _FIRST_ENTRY, "sh", directory, unless_mounted, *matching))
-    return Probe(name, dict.fromkeys(nodes, request), _parse_entry)
+    return Probe(name, dict.fromkeys(nodes, request), lambda reply: replies.stripped(reply) or "nothing")
 
 
 def no_entry(probe: str) -> Fact:
     """The probe made by ``first_entry`` found nothing."""
     return Fact(probe, "", Test.EQ, "nothing")
-
-
-def _parse_entry(reply: JsonValue) -> str:
-    printed = reply.get("stdout") if isinstance(reply, dict) else None
-    if not isinstance(printed, str):
-        raise Unreadable("not the output of find")
-    return printed.strip() or "nothing"

@@ -9,10 +9,12 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Contribution, Invariant
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.predicate import All, Fact, Not, OnExactly, Predicate
-from fournines.blueprint.requests import JsonValue, Request, Run, RunInUnit
+from fournines.blueprint.replies import Completed
+from fournines.blueprint.requests import Request, Run, RunInUnit
 from fournines.blueprint.resources import runs_on_one
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.steps import Gate, On, Step, restart_of
@@ -62,11 +64,12 @@ class Configuration:
         return bool(self.newer or self.unwritten)
 
 
-def parse_configuration(reply: JsonValue) -> Configuration:
+@replies.command
+def parse_configuration(done: Completed) -> Configuration:
     """Parse the reply to ``changed``."""
-    if not isinstance(reply, dict) or reply.get("rc") != 0:
+    if done.code != 0:
         raise Unreadable("not a list of changed files")
-    lines = str(reply.get("stdout", "")).splitlines()
+    lines = done.stdout.splitlines()
     return Configuration(
         newer=tuple(dict.fromkeys(line for line in lines if _FAILED not in line)),
         unwritten=tuple(line.partition(_FAILED)[0] for line in lines if _FAILED in line))

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import base64
 from collections.abc import Iterable
 from dataclasses import dataclass
 
+from fournines.blueprint import replies
 from fournines.blueprint.node_names import name_list
-from fournines.blueprint.requests import JsonValue, ReadFile
+from fournines.blueprint.requests import ReadFile
 from fournines.blueprint.snapshot import Probe, Snapshot
 from fournines.cluster.notation import one_line
 from fournines.distros import DISTROS, Distro
@@ -25,12 +25,15 @@ class OsRelease:
     name: str
 
 
-def parse(reply: JsonValue) -> OsRelease | None:
+@replies.file
+def parse(content: bytes | None) -> OsRelease | None:
     """The content of the file, or None if there is no such file."""
-    if not isinstance(reply, dict):
+    if content is None:
         return None
-    lines = base64.b64decode(str(reply.get("content", ""))).decode(errors="replace").splitlines()
-    values = {key: value.strip().strip("\"'") for key, _, value in (line.partition("=") for line in lines)}
+    values = {}
+    for line in content.decode(errors="replace").splitlines():
+        key, _, value = line.partition("=")
+        values[key] = value.strip().strip("\"'")
     system, version = values.get("ID", "linux"), values.get("VERSION_ID", "")
     return OsRelease(system, version, one_line(values.get("PRETTY_NAME") or f"{system} {version}".strip()))
 

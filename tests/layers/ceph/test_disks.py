@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 
 from fournines.api import load
+from fournines.blueprint import replies
 from fournines.blueprint.requests import Run, RunInUnit, UnixAsk
 from fournines.blueprint.snapshot import Snapshot
 from fournines.engine import graph
@@ -79,7 +80,7 @@ def host(tmp_path, monkeypatch):
 
 
 def report(*paths: str) -> health.Disks:
-    return health.parse_disks({"stdout": json.dumps(ceph_setup.disks("ours", list(paths), 0))})
+    return replies.record(health.Disks)({"stdout": json.dumps(ceph_setup.disks("ours", list(paths), 0))})
 
 
 @pytest.mark.parametrize("now", [{"/dev/xb": SYSTEM}, {"/dev/xb": "blank"}, {}], ids=str)

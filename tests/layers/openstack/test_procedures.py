@@ -7,6 +7,7 @@ from collections.abc import Iterator
 
 import pytest
 
+from fournines.blueprint import replies
 from fournines.blueprint.predicate import Predicate
 from fournines.blueprint.requests import Request, Run, RunInUnit
 from fournines.blueprint.snapshot import Absent, Gone, Snapshot, Unreadable
@@ -216,12 +217,12 @@ def test_probe_output_is_parsed() -> None:
     parsed = health.parse_records({"rc": 0, "stdout": json.dumps(facts), "stderr": ""})
     assert parsed.schemas["keystone"].current
     assert parsed.endpoints == ("identity public RegionOne http://v",)
-    assert health.parse_status({"status": 503, "body": "", "seconds": 0.1}) == 503
+    assert replies.http_status({"status": 503, "body": "", "seconds": 0.1}) == 503
 
 
 @pytest.mark.parametrize("reply", [
     None, {}, {"stdout": ""}, {"stdout": "[]"}, {"stdout": '{"token": "x"}'}])
 def test_other_output_is_unreadable(reply: dict[str, str] | None) -> None:
-    for parse in (health.parse_records, parse_responses, health.parse_status):
+    for parse in (health.parse_records, parse_responses, replies.http_status):
         with pytest.raises(Unreadable):
             parse(reply)  # type: ignore[arg-type]

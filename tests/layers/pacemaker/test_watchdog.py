@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from fournines.blueprint import replies
 from fournines.blueprint.snapshot import Snapshot
 from fournines.blueprint.steps import On
 from fournines.cluster import file
@@ -64,7 +65,7 @@ def test_no_member_is_reset_while_the_arbitrator_decides(guarded: Site) -> None:
 def test_a_node_without_a_watchdog_is_refused_with_a_remedy(
         guarded: Site, present: dict[str, int], truth: bool) -> None:
     (arm,) = watchdog.steps(guarded)
-    snapshot = Snapshot({"node1": {answers.WATCHDOG_DEVICE: answers.parse_present(present)}},
+    snapshot = Snapshot({"node1": {answers.WATCHDOG_DEVICE: replies.succeeded(present)}},
                         {})  # type: ignore[arg-type]
     assert arm.only_if is not None
     assert arm.only_if.evaluate(snapshot, "node1").truth is truth

@@ -238,9 +238,9 @@ def test_a_node_is_removed_only_if_its_data_are_elsewhere(opened):
         return [each.holds.evaluate(Snapshot(values, {}), "").truth
                 for each in departure.prepare(site, gone).requires]
 
-    assert truths(departure.Share(["sto1"], 1), Handoffs(0)) == [True, True]
-    assert truths(departure.Share(["sto1"], 2), Handoffs(3)) == [False, False]
-    assert truths(departure.Share([], 0), Absent("it runs only Ceph")) == [True, True]
+    assert truths(departure.Share(("sto1",), 1), Handoffs(0)) == [True, True]
+    assert truths(departure.Share(("sto1",), 2), Handoffs(3)) == [False, False]
+    assert truths(departure.Share((), 0), Absent("it runs only Ceph")) == [True, True]
     assert not departure.prepare(site, replace(gone, returns=True)).requires
 
 

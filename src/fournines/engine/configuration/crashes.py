@@ -7,9 +7,9 @@ service's list for another minute. So a gate does not tell that one has started,
 from __future__ import annotations
 
 import asyncio
-import base64
 from collections.abc import Sequence
 
+from fournines.blueprint import replies
 from fournines.blueprint.predicate import Evaluation
 from fournines.blueprint.requests import (
     Failed,
@@ -49,27 +49,28 @@ class Watch:
     async def poll(self) -> Evaluation:
         """Whether it has finished starting, as far as can be seen. Raises ``Crashed``."""
         [reply] = await self._node.ask([UnitFacts((self._unit,))])
-        facts = reply.get(self._unit) if isinstance(reply, dict) else None
-        if not isinstance(facts, dict):
+        facts = None if isinstance(reply, Failed) else replies.units(reply).get(self._unit)
+        if facts is None:
             return Evaluation(None, f"{self._node.name}: systemd does not answer")
-        now, start = asyncio.get_running_loop().time(), str(facts.get("since_monotonic_us"))
+        now, start = asyncio.get_running_loop().time(), facts.since_monotonic_us
         if start not in self._starts:
             self._starts.add(start)
             self._started_at, self._busy_at, self._ticks = now, now, 0
-        is_down = facts.get("active") in _DOWN
-        if len(self._starts) - 1 + is_down >= _CRASHES or facts.get("active") == "failed":
+        is_down = facts.active in _DOWN
+        if len(self._starts) - 1 + is_down >= _CRASHES or facts.active == "failed":
             raise Crashed(self._node.name, f"{self._unit} crashes with its new files{await self._errors()}",
                           hint="it gets its former files back, and no further node is changed. Correct the "
                                f"cluster file; journalctl -u {self._unit} has more")
-        has_started = not is_down and await self._is_idle(str(facts.get("main_pid")), now)
+        has_started = not is_down and await self._is_idle(facts.main_pid, now)
         state = "has started" if has_started else "is starting"
         return Evaluation(has_started, f"{self._node.name}: {self._unit} {state}")
 
     async def _is_idle(self, pid: str, now: float) -> bool:
         [reply] = await self._node.ask([ReadFile(f"/proc/{pid}/stat")])
-        if not isinstance(reply, dict):   # the unit has no main process
+        stat = None if isinstance(reply, Failed) else replies.content(reply)
+        if stat is None:   # the unit has no main process
             return True
-        name, _, rest = base64.b64decode(str(reply["content"])).rpartition(b")")
+        name, _, rest = stat.rpartition(b")")
         ticks = sum(int(field) for field in rest.split()[11:13])   # utime and stime, see proc(5)
         if ticks - self._ticks > _IDLE_TICKS:
             self._busy_at, self._ticks = now, ticks
@@ -81,7 +82,7 @@ class Watch:
         [reply] = await self._node.ask([Run((
             "journalctl", f"--unit={self._unit}", "--since=-5min", "--lines=3", "--output=cat", "--no-pager",
             r"--grep=CRITICAL|(Error|xceptions?\.\w+): "), check=False)])
-        lines = str(reply.get("stdout", "")).splitlines() if isinstance(reply, dict) else []
+        lines = [] if isinstance(reply, Failed) else replies.stdout(reply).splitlines()
         return "".join(f"\n{line}" for line in lines)
 
 
@@ -97,13 +98,13 @@ class FormerFiles:
         """Call it before the step sends these requests. Returns whether any of its files changes in this
         apply. A service's units share files, and the first to read one has read it before any wrote it."""
         paths = sorted(paths_in(requests))
-        replies = await self._node.ask([ReadFile(path) for path in paths])
-        for path, reply in zip(paths, replies, strict=True):
+        found = await self._node.ask([ReadFile(path) for path in paths])
+        for path, reply in zip(paths, found, strict=True):
             if isinstance(reply, Failed):
                 raise RequestFailed(self._node.name, f"read {path}: {reply.reason}")
             undo: Request = RemoveFile(path)
             if isinstance(reply, dict):
-                undo = WriteFile(path, base64.b64decode(str(reply["content"])), int(str(reply["mode"])),
+                undo = WriteFile(path, replies.content(reply) or b"", int(str(reply["mode"])),
                                  str(reply["owner"]), str(reply["group"]))
             self._undo.setdefault(path, undo)
         own = step.do[self._node.name]

@@ -10,8 +10,9 @@ from dataclasses import dataclass, field, replace
 from ipaddress import IPv4Interface
 from typing import Any
 
+from fournines.blueprint import replies
 from fournines.blueprint.requests import FileFacts, JsonValue, Request, Run
-from fournines.blueprint.snapshot import Absent, Probe, Unreadable
+from fournines.blueprint.snapshot import Absent, Probe
 from fournines.cluster.notation import one_line
 from fournines.engine.observe import observe
 from fournines.engine.steps.service_steps import STAMPS
@@ -103,21 +104,15 @@ def parse_units(text: str) -> dict[int, str]:
 
 def _command(parse: Callable[[str], object], *argv: str,
              check: bool = True) -> tuple[Request, Callable[[JsonValue], object]]:
-    def parse_reply(reply: Any) -> object:
-        try:
-            return parse(reply["stdout"].strip())
-        except (LookupError, TypeError) as problem:
-            raise Unreadable(f"unexpected output of {argv[0]}") from problem
+    def parse_reply(reply: JsonValue) -> object:
+        with replies.or_unreadable(f"unexpected output of {argv[0]}"):
+            return parse(replies.stripped(reply))
 
     return Run(argv, timeout_s=_TIMEOUT_S, check=check), parse_reply
 
 
-def _any_exists(reply: JsonValue) -> bool:
-    return isinstance(reply, dict) and any(reply.values())
-
-
 _FACTS: Mapping[str, tuple[Request, Callable[[JsonValue], object]]] = {
-    "deployed": (FileFacts(_DEPLOYED), _any_exists),
+    "deployed": (FileFacts(_DEPLOYED), replies.any_exists),
     "disk": _command(lambda text: int(text.split()[-1]), "df", "--output=avail", "--block-size=1", DATA),
     "upgrades": _command(lambda text: text not in ("", "interval='0'"), "sh", "-c", _UPGRADES, check=False),
     "init": _command(one_line, "cat", "/proc/1/comm"),

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from enum import StrEnum
 
+from fournines.blueprint import replies
 from fournines.blueprint.files import NodeDirectory, NodeFile, digest
 from fournines.blueprint.predicate import Evaluation, Predicate
 from fournines.blueprint.requests import (
@@ -114,14 +115,7 @@ def parse_packages(reply: JsonValue) -> object:
 
 def parse_units(reply: JsonValue) -> object:
     """Unit -> ``UnitState``."""
-    if not isinstance(reply, dict):
-        raise Unreadable("no table of units")
-    states = {}
-    for unit, facts in reply.items():
-        if not isinstance(facts, dict):
-            raise Unreadable(f"{unit}: no facts")
-        states[unit] = UnitState(str(facts.get("active")), str(facts.get("enabled")))
-    return states
+    return {name: UnitState(unit.active, unit.enabled) for name, unit in replies.units(reply).items()}
 
 
 def probes(paths: Mapping[str, Iterable[str]], packages: Mapping[str, Iterable[str]],

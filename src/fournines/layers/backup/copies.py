@@ -10,13 +10,14 @@ import shlex
 from collections.abc import Iterator, Sequence
 from functools import partial
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Contribution, Exchange, Invariant
 from fournines.blueprint.files import NodeDirectory, NodeFile
 from fournines.blueprint.ports import Port, Source
 from fournines.blueprint.predicate import Fact, OnEvery, Test
-from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
+from fournines.blueprint.requests import NODE_PYTHON, Run
 from fournines.blueprint.scripts import script
-from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Gate, On, Service, Step
 from fournines.blueprint.unit_active import active
 from fournines.cluster.topology import CONTROLLER, Cluster, Node
@@ -103,12 +104,11 @@ def _holder_files(site: Site, spec: BackupSpec, node: Node, senders: Sequence[st
         NodeFile(_UNIT_FILE, second_sshd.unit(site, "SSH for copies of backups", _CONFIG)))
 
 
-def parse_age(reply: JsonValue) -> float:
+@replies.text
+def parse_age(printed: str) -> float:
     """Of the newest copy, in hours by the holder's clock. Infinite if there is none."""
-    try:
-        now, *times = map(int, str(reply["stdout"] if isinstance(reply, dict) else "").split())
-    except (KeyError, ValueError):
-        raise Unreadable(f"cannot list {DIRECTORY}") from None
+    with replies.or_unreadable(f"cannot list {DIRECTORY}"):
+        now, *times = map(int, printed.split())
     return round((now - max(times)) / 3600, 1) if times else float("inf")
 
 
@@ -128,7 +128,7 @@ def contribute(site: Site, spec: BackupSpec, senders: Sequence[str], remedy: str
         files={node.name: _holder_files(site, spec, node, senders) for node in nodes},
         services=(Service(UNIT, names, (_CONFIG, _HOST_KEY, _UNIT_FILE), Gate(Fact(_ACTIVE), 30.0)),),
         probes=(Probe(_HAS_USER, dict.fromkeys(names, Run(("id", "--user", USER), check=False)),
-                      lambda reply: isinstance(reply, dict) and bool(reply.get("stdout"))),
+                      replies.text(bool)),
                 Probe(AGE, dict.fromkeys(names, times), parse_age), active(_ACTIVE, UNIT, names)),
         invariants=(Invariant(f"each node that stores backups got one within {spec.max_age_hours:g} hours",
                               OnEvery(names, Fact(AGE, test=Test.LE, desired=spec.max_age_hours)), remedy,

@@ -6,13 +6,14 @@ import json
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Contribution, Invariant, SelfTest
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.operation import Work
 from fournines.blueprint.predicate import Fact, OnAny, OnEvery, Test
-from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run, Unit
+from fournines.blueprint.requests import NODE_PYTHON, Run, Unit
 from fournines.blueprint.scripts import script
-from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Gate, On, Service, Step, start_of
 from fournines.blueprint.unit_active import active
 from fournines.cluster.topology import Cluster
@@ -116,14 +117,13 @@ def _units(spec: BackupSpec) -> tuple[NodeFile, ...]:
             NodeFile(_TIMER_FILE, systemd.emit(timer).encode()))
 
 
-def parse_last(reply: JsonValue) -> LastBackup:
+@replies.text
+def parse_last(printed: str) -> LastBackup:
     """The age is by the node's own clock. A time without an archive's name is of one that never left."""
-    try:
-        result, now, *last = str(reply["stdout"] if isinstance(reply, dict) else "").split()
+    with replies.or_unreadable(f"{LAST_SUCCESS} does not hold a time"):
+        result, now, *last = printed.split()
         at_s = int(last[0]) if last[1:] else None
         return LastBackup(result, at_s, float("inf") if at_s is None else round((int(now) - at_s) / 3600, 1))
-    except (KeyError, ValueError):
-        raise Unreadable(f"{LAST_SUCCESS} does not hold a time") from None
 
 
 def contribute(site: Site) -> Contribution:

@@ -6,6 +6,7 @@ import re
 from collections.abc import Collection, Sequence
 from functools import partial
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Exchange
 from fournines.blueprint.datasets import ONE_LOAD, Dataset, pipeline
 from fournines.blueprint.operation import Work
@@ -64,7 +65,7 @@ def _paths(ceph: Topology, node: str) -> tuple[str, ...]:
 def osd_probe(ceph: Topology) -> Probe:
     """Whether a storage node's file, or any of its disks, looks like an OSD."""
     def parse(reply: JsonValue) -> bool:
-        kinds = str(reply.get("stdout")).split() if isinstance(reply, dict) else []
+        kinds = replies.words(reply)
         return "LVM2_member" in kinds or "ceph_bluestore" in kinds
 
     return Probe(HAS_OSDS, {node: Run(("sh", "-c", _FIND_VOLUMES) if ceph.spec.devices_of(node)

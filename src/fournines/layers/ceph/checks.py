@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import json
 from dataclasses import dataclass
+from typing import Any
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import HealthCheck, Invariant, StorageReport
 from fournines.blueprint.predicate import All, Fact, FirstKnown
-from fournines.blueprint.requests import JsonValue
-from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
+from fournines.blueprint.snapshot import Probe, Snapshot
 from fournines.findings import Severity
 from fournines.layers.ceph import health, room
 from fournines.layers.ceph.topology import REPLICAS, Topology
@@ -43,16 +43,15 @@ class Checks:
         return tuple(str(each) for each in self.raised if each.severity is Severity.WARNING)
 
 
-def parse_checks(reply: JsonValue) -> Checks:
+@replies.json_text("not the output of ceph health")
+def parse_checks(report: Any) -> Checks:
     """From ``ceph health``."""
-    try:
-        checks = json.loads(str(reply["stdout"]) if isinstance(reply, dict) else "")["checks"]
-        return Checks(tuple(
-            HealthCheck(code, _SEVERITY.get(code, Severity.ERROR if check["severity"] == "HEALTH_ERR"
-                                            else Severity.WARNING), str(check["summary"]["message"]))
-            for code, check in checks.items() if not check.get("muted")))
-    except (ValueError, KeyError, TypeError, AttributeError):
-        raise Unreadable("not the output of ceph health") from None
+    found = []
+    for code, check in report["checks"].items():
+        if not check.get("muted"):
+            severity = Severity.ERROR if check["severity"] == "HEALTH_ERR" else Severity.WARNING
+            found.append(HealthCheck(code, _SEVERITY.get(code, severity), str(check["summary"]["message"])))
+    return Checks(tuple(found))
 
 
 def probes(ceph: Topology) -> tuple[Probe, ...]:

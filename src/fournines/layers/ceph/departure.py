@@ -4,13 +4,15 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.node_names import name_list
 from fournines.blueprint.operation import Work
 from fournines.blueprint.predicate import All, Answers, Either, Fact, FirstKnown, Not, Predicate, Test
-from fournines.blueprint.requests import JsonValue, Request, Run
+from fournines.blueprint.replies import Completed
+from fournines.blueprint.requests import Request, Run
 from fournines.blueprint.scripts import run_once
-from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import On, Step
 from fournines.cluster.topology import STORAGE
 from fournines.layers.ceph import health, lost_osds, room, topology
@@ -29,11 +31,10 @@ _RETIRE = ('set -e; systemctl disable --now "ceph-mon@$1" "ceph-mgr@$1"; '
            'mv --backup=numbered -T "/var/lib/ceph/mon/ceph-$1" /var/lib/ceph/former-monitor')
 
 
-def parse_safe(reply: JsonValue) -> health.Permission:
+@replies.command
+def parse_safe(done: Completed) -> health.Permission:
     """From ``ceph osd safe-to-destroy``."""
-    if not isinstance(reply, dict):
-        raise Unreadable("not the output of a command")
-    return health.Permission(reply.get("rc") == 0, " ".join(str(reply.get("stderr", "")).split()))
+    return health.Permission(done.code == 0, " ".join(done.stderr.split()))
 
 
 def _monitors(site: Site, departure: Departure) -> tuple[Split, tuple[str, ...]]:

@@ -5,12 +5,14 @@ from __future__ import annotations
 import json
 from dataclasses import dataclass
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.operation import Work
 from fournines.blueprint.predicate import All, Either, Fact, FirstKnown, Not, OnEvery, Predicate, Test
-from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run, RunInUnit
+from fournines.blueprint.replies import Completed
+from fournines.blueprint.requests import NODE_PYTHON, Run, RunInUnit
 from fournines.blueprint.scripts import run_once, source
-from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Gate, On, Step
 from fournines.layers.ceph import departure, health, lost_osds, procedures
 from fournines.layers.ceph.artifacts import SETUP
@@ -38,7 +40,7 @@ def used_disk_probe(node: str, device: str) -> Probe:
     """The script is not installed, so that a disk can be wiped before the first apply."""
     request = Run((*NODE_PYTHON, "-", "describe", device), stdin=source("ceph", _WIPE),
                   timeout_s=procedures.COMMAND_S)
-    return Probe(USED_DISK, {node: request}, lambda reply: health.from_json(UsedDisk, reply))
+    return Probe(USED_DISK, {node: request}, replies.record(UsedDisk))
 
 
 def _others_have_the_data(holds: Predicate) -> Invariant:
@@ -59,13 +61,12 @@ def wipe(ceph: Topology, node: str, device: str, disk: UsedDisk) -> Work:
                        requires=(_others_have_the_data(spare),))
 
 
-def _parse_uuid(reply: JsonValue) -> str:
-    if isinstance(reply, dict) and "does not exist" in str(reply.get("stderr")):
+@replies.command
+def _parse_uuid(done: Completed) -> str:
+    if "does not exist" in done.stderr:
         return ""
-    try:
-        return str(json.loads(str(reply["stdout"]) if isinstance(reply, dict) else "")["uuid"])
-    except (ValueError, KeyError, TypeError):
-        raise Unreadable("not the output of ceph osd info") from None
+    with replies.or_unreadable("not the output of ceph osd info"):
+        return str(json.loads(done.stdout)["uuid"])
 
 
 def replace(ceph: Topology, node: str, osd: str, device: str) -> Work:

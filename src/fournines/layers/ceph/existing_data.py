@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass
 
+from fournines.blueprint import replies
 from fournines.blueprint.predicate import Evaluation, Fact
-from fournines.blueprint.requests import JsonValue, Run
-from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
+from fournines.blueprint.requests import Run
+from fournines.blueprint.snapshot import Probe, Snapshot
 
 DATA = "ceph.data"
 CONFIG, MONITOR, OSD, CEPHADM = "configuration", "monitor", "OSD", "cephadm"
@@ -46,11 +47,9 @@ class CephData:
         return any(kind in (MONITOR, OSD) for kind, _, _ in self.found)
 
 
-def parse_data(reply: JsonValue) -> CephData:
+@replies.text
+def parse_data(printed: str) -> CephData:
     """Ceph records no fsid beside a monitor's store. Unless Fournines did, that of ceph.conf applies."""
-    printed = reply.get("stdout") if isinstance(reply, dict) else None
-    if not isinstance(printed, str):
-        raise Unreadable("not a list of Ceph data")
     rows = [(*line.split(), "", "")[:3] for line in printed.splitlines() if line.strip()]
     configured = next((row[2] for row in rows if row[0] == CONFIG), "")
     return CephData(tuple((row[0], row[1], (row[2] or configured).lower()) for row in rows))

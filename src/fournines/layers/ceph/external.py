@@ -8,6 +8,7 @@ from dataclasses import replace
 from itertools import chain
 from pathlib import PurePosixPath
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Contribution, Invariant, RbdClient
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.preconditions import precondition
@@ -112,7 +113,7 @@ def contribute(site: Site, external: ExternalCeph) -> Contribution:
                             why="the services need their pools", refusal=remedy),),
         probes=(existing_data.probe(nodes),
                 *(Probe(name, {node: health.query("access", *grants) for node, grants in by_node.items()},
-                        health.parse_permission, costly=True)
+                        replies.record(health.Permission), costly=True)
                   for name, by_node in ((ACCESS, needed), (FULL_ACCESS, further)) if by_node)),
         invariants=(Invariant("every Ceph user reaches its pools", OnEvery(nodes, has_access), remedy),
                     *([optional] if further else [])))

@@ -6,8 +6,9 @@ import json
 import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
-from typing import Any, TypeVar
+from typing import Any
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Invariant, Members
 from fournines.blueprint.predicate import (
     All,
@@ -21,7 +22,7 @@ from fournines.blueprint.predicate import (
     Test,
 )
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run, UnixAsk
-from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
+from fournines.blueprint.snapshot import Probe, Snapshot
 from fournines.blueprint.steps import Meter
 from fournines.findings import Severity
 from fournines.layers.ceph.artifacts import OSD_FILE, QUERY, SETUP
@@ -34,7 +35,6 @@ _BLOCKING = ("OSD_FULL", "POOL_FULL", "PG_AVAILABILITY")   # health checks under
 QUERY_TIMEOUT_S = 20.0   # ceph_query.py gives up sooner if there is no quorum
 LOCAL_TIMEOUT_S = 120.0   # for nodes other than monitors, which may be slow or have a disk that is failing
 HEALTH = Run(("ceph", "--connect-timeout=5", "--format=json", "health"), timeout_s=QUERY_TIMEOUT_S)
-Value = TypeVar("Value")
 
 
 @dataclass(frozen=True, slots=True)
@@ -140,16 +140,6 @@ class Permission:
     reason: str
 
 
-def from_json(kind: type[Value], reply: JsonValue) -> Value:
-    """A node script's JSON output as a dataclass."""
-    try:
-        printed = json.loads(str(reply.get("stdout") if isinstance(reply, dict) else None))
-        return kind(**{name: tuple(value) if isinstance(value, list) else value
-                       for name, value in printed.items()})
-    except (ValueError, TypeError, AttributeError) as error:
-        raise Unreadable(f"unexpected output: {error}") from None
-
-
 def _admin_socket(daemon: str, command: str) -> UnixAsk:
     return UnixAsk(f"/run/ceph/ceph-{daemon}.asok", json.dumps({"prefix": command}).encode() + b"\0",
                    timeout_s=5.0)
@@ -166,19 +156,15 @@ def _admin_reply(reply: JsonValue) -> Any:
 
 def parse_monitor(reply: JsonValue) -> Monitor:
     """From the monitor's admin socket."""
-    try:
+    with replies.or_unreadable("not a monitor's status"):
         status = _admin_reply(reply)
         return Monitor(status["state"], ", ".join(sorted(each["name"] for each in status["monmap"]["mons"])))
-    except (ValueError, KeyError, TypeError):
-        raise Unreadable("not a monitor's status") from None
 
 
 def parse_manager(reply: JsonValue) -> str:
     """The version, from the manager's admin socket."""
-    try:
+    with replies.or_unreadable("not a manager's version"):
         return str(_admin_reply(reply)["version"])
-    except (ValueError, KeyError, TypeError):
-        raise Unreadable("not a manager's version") from None
 
 
 def query(*words: str, timeout_s: float = LOCAL_TIMEOUT_S) -> Run:
@@ -203,44 +189,19 @@ def db_arguments(ceph: Topology, node: str) -> tuple[str, ...]:
             f"--db-bytes={ceph.spec.db_bytes}")
 
 
-def parse_osds(reply: JsonValue) -> LocalOsds:
-    """From ``ceph_setup.py osds``."""
-    return from_json(LocalOsds, reply)
-
-
-def parse_disks(reply: JsonValue) -> Disks:
-    """From ``ceph_setup.py disks``."""
-    return from_json(Disks, reply)
-
-
-def parse_cluster(reply: JsonValue) -> ClusterState:
-    """From ``ceph_query.py cluster``."""
-    return from_json(ClusterState, reply)
-
-
-def parse_permission(reply: JsonValue) -> Permission:
-    """From ``ceph_query.py ok-to-stop`` and ``access``."""
-    return from_json(Permission, reply)
-
-
-def parse_blocked(reply: JsonValue) -> tuple[str, ...]:
+@replies.json_text("not the output of ceph health")
+def parse_blocked(report: Any) -> tuple[str, ...]:
     """From ``ceph health``: the message of each health check that stops reads or writes."""
-    try:
-        checks = json.loads(str(reply["stdout"]) if isinstance(reply, dict) else "")["checks"]
-        messages = {name: str(check["summary"]["message"]) for name, check in checks.items()}
-    except (ValueError, KeyError, TypeError, AttributeError):
-        raise Unreadable("not the output of ceph health") from None
+    messages = {name: str(check["summary"]["message"]) for name, check in report["checks"].items()}
     return tuple(message for name, message in messages.items()
                  if name in _BLOCKING or (name == "OSDMAP_FLAGS" and "pause" in message))
 
 
-def parse_unrecovered(reply: JsonValue) -> int:
+@replies.json_text("not the output of ceph status")
+def parse_unrecovered(status: Any) -> int:
     """From ``ceph status``: the copies of objects that are missing or misplaced. It leaves out a zero."""
-    try:
-        groups = json.loads(str(reply["stdout"]) if isinstance(reply, dict) else "")["pgmap"]
-        return int(groups.get("degraded_objects", 0)) + int(groups.get("misplaced_objects", 0))
-    except (ValueError, KeyError, TypeError, AttributeError):
-        raise Unreadable("not the output of ceph status") from None
+    groups = status["pgmap"]
+    return int(groups.get("degraded_objects", 0)) + int(groups.get("misplaced_objects", 0))
 
 
 def recovery(monitors: Iterable[str]) -> Meter:
@@ -254,7 +215,7 @@ def disks_probe(ceph: Topology) -> Probe:
     """Its value is a ``Disks``."""
     return Probe(DISKS, {name: Run((*NODE_PYTHON, SETUP, "disks", *osd_arguments(ceph, name)),
                                    timeout_s=LOCAL_TIMEOUT_S) for name in ceph.storage},
-                 parse_disks, costly=True)
+                 replies.record(Disks), costly=True)
 
 
 def probes(ceph: Topology) -> tuple[Probe, ...]:
@@ -264,12 +225,13 @@ def probes(ceph: Topology) -> tuple[Probe, ...]:
         Probe(MANAGER, {name: _admin_socket(f"mgr.{name}", "version") for name in ceph.monitors},
               parse_manager),
         Probe(OSDS, {name: Run((*NODE_PYTHON, SETUP, "osds", str(count)))
-                     for name, count in ceph.osds.items()}, parse_osds),
+                     for name, count in ceph.osds.items()}, replies.record(LocalOsds)),
         disks_probe(ceph),
         Probe(CLUSTER, dict.fromkeys(ceph.monitors, query("cluster", timeout_s=QUERY_TIMEOUT_S)),
-              parse_cluster, costly=True),
+              replies.record(ClusterState), costly=True),
         Probe(BLOCKED, dict.fromkeys(ceph.monitors, HEALTH), parse_blocked, costly=True),
-        Probe(STOP, dict.fromkeys(ceph.storage, query("ok-to-stop")), parse_permission, costly=True),
+        Probe(STOP, dict.fromkeys(ceph.storage, query("ok-to-stop")), replies.record(Permission),
+              costly=True),
     )
 
 

@@ -9,10 +9,13 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator
 from dataclasses import dataclass
+from typing import Any
 
+from fournines.blueprint import replies
 from fournines.blueprint.predicate import All, Fact, FirstKnown, OnEvery, Predicate
-from fournines.blueprint.requests import JsonValue, Run
-from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.replies import Completed
+from fournines.blueprint.requests import Run
+from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Gate, On, Step, start_of
 from fournines.layers.ceph import health
 from fournines.layers.ceph.procedures import COMMAND_S, MANAGERS, OSDS, START_S
@@ -39,25 +42,21 @@ class CrushHost:
         return self.down == self.osds
 
 
-def parse_host(reply: JsonValue) -> CrushHost:
+@replies.command
+def parse_host(done: Completed) -> CrushHost:
     """From ``ceph osd tree-from``."""
-    if isinstance(reply, dict) and reply.get("rc") == _ENOENT:
+    if done.code == _ENOENT:
         return CrushHost(exists=False)
-    try:
-        items = json.loads(str(reply["stdout"]) if isinstance(reply, dict) else "")["nodes"]
+    with replies.or_unreadable("not a CRUSH tree"):
+        items = json.loads(done.stdout)["nodes"]
         osds = {item["name"]: item["status"] for item in items if item["type"] == "osd"}
-    except (ValueError, KeyError, TypeError):
-        raise Unreadable("not a CRUSH tree") from None
     return CrushHost(True, tuple(osds), tuple(name for name, status in osds.items() if status != "up"))
 
 
-def parse_inactive(reply: JsonValue) -> tuple[str, ...]:
+@replies.json_text("not a summary of placement groups")
+def parse_inactive(report: Any) -> tuple[str, ...]:
     """From ``ceph pg stat``: the states of placement groups that cannot serve all their objects."""
-    try:
-        summary = json.loads(str(reply["stdout"]) if isinstance(reply, dict) else "")["pg_summary"]
-        states = [each["name"] for each in summary["num_pg_by_state"]]
-    except (ValueError, KeyError, TypeError):
-        raise Unreadable("not a summary of placement groups") from None
+    states = [each["name"] for each in report["pg_summary"]["num_pg_by_state"]]
     return tuple(state for state in states
                  if "active" not in state.split("+") or "stale" in state or "unfound" in state)
 

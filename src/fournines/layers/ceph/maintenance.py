@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.operation import Work, wait_for
 from fournines.blueprint.predicate import Fact, FirstKnown, Not, OnAny, Predicate, Test
-from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
-from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.requests import NODE_PYTHON, Run
+from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import On, Step
 from fournines.cluster.topology import STORAGE
 from fournines.layers.ceph import health, topology
@@ -28,19 +29,12 @@ def _has_osds(site: Site, node: str) -> bool:
     return site.cluster.node(node).has(STORAGE) and not (site.cluster.spec(CephSpec) or CephSpec()).external
 
 
-def _parse_noout(reply: JsonValue) -> tuple[str, ...]:
-    printed = reply.get("stdout") if isinstance(reply, dict) else None
-    if not isinstance(printed, str):
-        raise Unreadable("not a list of CRUSH nodes")
-    return tuple(printed.split())
-
-
 def _flag(site: Site, node: str, name: str, verb: str, why: str, done: Predicate) -> Work:
     monitors = topology.monitors(site.cluster)
     step = Step(name, On.FIRST, dict.fromkeys(monitors, (Run((*_CEPH, "osd", verb, "noout", node)),)), why,
                 unless=FirstKnown(monitors, done), only_if=health.IN_QUORUM,
                 refusal="the monitors have no quorum; see fournines verify")
-    return Work((step,), (Probe(NOOUT, dict.fromkeys(monitors, _DUMP), _parse_noout),))
+    return Work((step,), (Probe(NOOUT, dict.fromkeys(monitors, _DUMP), replies.words),))
 
 
 def drain(site: Site, node: str) -> Work:

@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-import json
 from collections import Counter
 from collections.abc import Mapping
 from dataclasses import dataclass
+from typing import Any
 
+from fournines.blueprint import replies
 from fournines.blueprint.predicate import Evaluation
-from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
-from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
+from fournines.blueprint.requests import NODE_PYTHON, Run
+from fournines.blueprint.snapshot import Probe, Snapshot
 from fournines.layers.ceph.topology import REPLICAS
 
 USAGE = "ceph.usage"
@@ -35,18 +36,16 @@ class Usage:
     """The highest utilisation of an OSD, from 0 to 1."""
 
 
-def parse_usage(reply: JsonValue) -> Usage:
+@replies.json_text("not the output of ceph osd df tree")
+def parse_usage(tree: Any) -> Usage:
     """From ``ceph osd df tree``."""
-    try:
-        items = json.loads(str(reply["stdout"]) if isinstance(reply, dict) else "")["nodes"]
-        osds = {item["id"]: item for item in items if item["type"] == "osd"}
-        usable = {key: osd["kb"] for key, osd in osds.items() if osd["status"] == "up" and osd["reweight"]}
-        return Usage(sum(osd["kb_used"] for osd in osds.values()),
-                     {item["name"]: sum(usable.get(child, 0) for child in item["children"])
-                      for item in items if item["type"] == "host"},
-                     max((osd["kb_used"] / osd["kb"] for osd in osds.values() if osd["kb"]), default=0.0))
-    except (ValueError, KeyError, TypeError):
-        raise Unreadable("not the output of ceph osd df tree") from None
+    osds = [item for item in tree["nodes"] if item["type"] == "osd"]
+    usable = {osd["id"]: osd["kb"] for osd in osds if osd["status"] == "up" and osd["reweight"]}
+    sizes = {host["name"]: sum(usable.get(child, 0) for child in host["children"])
+             for host in tree["nodes"] if host["type"] == "host"}
+    used = {osd["id"]: osd["kb_used"] for osd in osds}
+    fullest = max((osd["kb_used"] / osd["kb"] for osd in osds if osd["kb"]), default=0.0)
+    return Usage(sum(used.values()), sizes, fullest)
 
 
 def probe(monitors: tuple[str, ...]) -> Probe:

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.predicate import (
@@ -23,7 +24,7 @@ from fournines.blueprint.predicate import (
     Predicate,
     Test,
 )
-from fournines.blueprint.requests import JsonValue, Run, SendPackages, WriteFile
+from fournines.blueprint.requests import Run, SendPackages, WriteFile
 from fournines.blueprint.scripts import source
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
 from fournines.blueprint.steps import On, Step
@@ -81,9 +82,9 @@ class Trees:
         return tuple(sorted({release.version_of(tree)[0] for tree in self.links.values()}))
 
 
-def _parse(reply: JsonValue) -> Trees:
-    printed = reply.get("stdout") if isinstance(reply, dict) else None
-    rows = [line.partition(" ")[::2] for line in str(printed).splitlines()]
+@replies.text
+def _parse(printed: str) -> Trees:
+    rows = [line.partition(" ")[::2] for line in printed.splitlines()]
     if "machine" not in (found := dict(rows)):
         raise Unreadable("not a list of Ceph's releases")
     return Trees(found["machine"], tuple(name for kind, name in rows if kind == "tree"),

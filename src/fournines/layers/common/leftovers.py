@@ -2,29 +2,29 @@
 
 from __future__ import annotations
 
-import base64
 from functools import partial
 
+from fournines.blueprint import replies
 from fournines.blueprint.files import ORIGINALS
 from fournines.blueprint.operation import Work
 from fournines.blueprint.predicate import Answers, Fact
-from fournines.blueprint.requests import JsonValue, ReadFile, RemoveFile, Unit
+from fournines.blueprint.requests import ReadFile, RemoveFile, Unit
 from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Gate, On, Step
 from fournines.formats.document import MANAGED
 
 
-def _is_ours(replaces: bool, reply: JsonValue) -> bool:
-    if not isinstance(reply, dict):
+def _is_ours(replaces: bool, content: bytes | None) -> bool:
+    if content is None:
         return False
-    return not replaces or MANAGED.encode() in base64.b64decode(str(reply["content"])).partition(b"\n")[0]
+    return not replaces or MANAGED.encode() in content.partition(b"\n")[0]
 
 
 def withdraw(layer: str, path: str, nodes: tuple[str, ...], *, replaces: bool = False) -> Work:
     """Remove the file. If it ``replaces`` one of the system's, put that back, but only while its first line
     is our notice: the operator may have written their own since."""
     probe = Probe(f"{layer}.leftover {path}", dict.fromkeys(nodes, ReadFile(path)),
-                  partial(_is_ours, replaces))
+                  replies.file(partial(_is_ours, replaces)))
     gone = Fact(probe.name, desired=False)
     requests = (RemoveFile(path, ORIGINALS if replaces else ""),
                 *((Unit("daemon-reload"),) if path.startswith("/etc/systemd/") else ()))

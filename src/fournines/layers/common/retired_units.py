@@ -4,19 +4,18 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from fournines.blueprint import replies
 from fournines.blueprint.operation import Work
 from fournines.blueprint.predicate import Fact
 from fournines.blueprint.requests import JsonValue, Unit, UnitFacts
-from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Gate, On, Step
 
 
 def parse_running(reply: JsonValue) -> tuple[str, ...]:
     """The units that run, or would start at boot."""
-    if not isinstance(reply, dict):
-        raise Unreadable("no table of units")
-    return tuple(unit for unit, facts in reply.items() if isinstance(facts, dict)
-                 and (facts.get("active") not in ("inactive", "failed") or facts.get("enabled") == "enabled"))
+    units = replies.units(reply)
+    return tuple(name for name, unit in units.items() if not unit.is_stopped or unit.enabled == "enabled")
 
 
 def retire(layer: str, units: Iterable[str], nodes: tuple[str, ...], needs: tuple[str, ...] = ()) -> Work:

@@ -10,11 +10,12 @@ import re
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Contribution
 from fournines.blueprint.files import NodeFile, digest
 from fournines.blueprint.predicate import Evaluation, Fact, Predicate
-from fournines.blueprint.requests import FileFacts, JsonValue, Request, WriteFile
-from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
+from fournines.blueprint.requests import FileFacts, Request, WriteFile
+from fournines.blueprint.snapshot import Probe, Snapshot
 from fournines.blueprint.steps import Gate, On, Step, restart_of
 from fournines.cluster.needs import TLS_AUTHORITY, SecretKind, SecretNeed
 from fournines.cluster.tls import pem, replacement
@@ -242,7 +243,7 @@ class Reload:
 
     def probe(self) -> Probe:
         """Which certificate each node has loaded."""
-        return Probe(self._probe, dict.fromkeys(self.nodes, FileFacts((self._stamp,))), _parse_stamp)
+        return Probe(self._probe, dict.fromkeys(self.nodes, FileFacts((self._stamp,))), replies.digest)
 
     def step(self, site: Site) -> Step:
         """The reload."""
@@ -289,13 +290,6 @@ def with_trust_files(site: Site, part: Contribution) -> Contribution:
         files |= {node: (*files[node], NodeFile(path, content)) for node in service.nodes if is_reader}
         services.append(replace(service, files=(*service.files, path)) if is_reader else service)
     return replace(part, files=files, services=tuple(services))
-
-
-def _parse_stamp(reply: JsonValue) -> str:
-    if not isinstance(reply, dict):
-        raise Unreadable("the reply has no file facts")
-    facts = next(iter(reply.values()), None)
-    return str(facts["sha256"]) if isinstance(facts, dict) else ""
 
 
 @dataclass(frozen=True, slots=True)

@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from typing import Any
 
+from fournines.blueprint import replies
 from fournines.blueprint.boot_disabled import BootDisabled
 from fournines.blueprint.contribution import Members, Singleton
 from fournines.blueprint.predicate import All, Either, Fact, Not, OnAny, Predicate, Surely, Test
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
 from fournines.blueprint.resources import Runs
-from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Meter
 from fournines.blueprint.volumes import DEVICES as DEVICES
 from fournines.blueprint.volumes import MirroredVolume
@@ -58,21 +59,16 @@ class Device:
     """The size of the file system on a never-used disk."""
 
 
-def parse_devices(reply: JsonValue) -> dict[str, Device]:
+@replies.json_text("unexpected output of drbd_device.py")
+def parse_devices(devices: Any) -> dict[str, Device]:
     """From ``drbd_device.py facts``."""
-    printed = reply.get("stdout") if isinstance(reply, dict) else None
-    try:
-        return {str(name): _device(said) for name, said in json.loads(str(printed)).items()}
-    except (ValueError, KeyError, TypeError, AttributeError) as error:
-        raise Unreadable(f"unexpected output of drbd_device.py: {error}") from None
+    return {name: _device(said) for name, said in devices.items()}
 
 
-def _device(said: dict[str, JsonValue]) -> Device:
+def _device(said: dict[str, Any]) -> Device:
     texts = {name: str(said[name]) for name in ("holds", "filesystem", "connection", "role", "peer_role",
                                                 "disk", "peer_disk")}
     found, settings = said["generations"], said.get("settings", {})   # missing in earlier versions
-    if not isinstance(settings, dict):
-        raise TypeError("settings")
     current, base, *history = [*map(str, found), "", ""] if isinstance(found, list) else ["", ""]
     return Device(used=bool(said["used"]), current=current, base=base,
                   out_of_sync_kib=int(str(said["out_of_sync"])), zeroed=str(said.get("zeroed", "no")),

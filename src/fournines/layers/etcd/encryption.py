@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+from fournines.blueprint import replies
 from fournines.blueprint.predicate import All, Fact, OnEvery, Test
-from fournines.blueprint.requests import JsonValue, Run
+from fournines.blueprint.requests import Run
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.steps import Gate, On, Step, restart_of
 from fournines.cluster.topology import Stage
@@ -30,10 +31,10 @@ def probes(site: Site) -> tuple[Probe, ...]:
     return (Probe(_PEER_URLS, requests, parse_members),) if _moving(site) else ()
 
 
-def parse_members(reply: JsonValue) -> tuple[str, ...]:
+@replies.text
+def parse_members(printed: str) -> tuple[str, ...]:
     """The fourth field of each line of ``etcdctl member list``."""
-    text = reply.get("stdout") if isinstance(reply, dict) else None
-    rows = [line.split(", ") for line in text.splitlines()] if isinstance(text, str) else []
+    rows = [line.split(", ") for line in printed.splitlines()]
     if not rows or any(len(row) < 4 for row in rows):
         raise Unreadable("not a list of etcd members")
     return tuple(sorted(row[3] for row in rows))

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-import json
 from dataclasses import dataclass
+from typing import Any
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Invariant, Members, Singleton
 from fournines.blueprint.predicate import Agree, All, Answers, Fact, OnEvery, OnExactly
-from fournines.blueprint.requests import JsonValue, Run
-from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.requests import Run
+from fournines.blueprint.snapshot import Probe
 from fournines.layers.common import backends
 from fournines.layers.common.layer import Site
 from fournines.layers.etcd.artifacts import UNIT, etcdctl
@@ -29,15 +30,13 @@ class EtcdStatus:
     """Active alarms, such as NOSPACE."""
 
 
-def parse_status(reply: JsonValue) -> EtcdStatus:
+@replies.json_text("not the status of an etcd member")
+def parse_status(endpoints: Any) -> EtcdStatus:
     """The output of ``etcdctl endpoint status``. It omits fields that are zero or empty."""
-    try:
-        status = json.loads(str(reply["stdout"]) if isinstance(reply, dict) else "")[0]["Status"]
-        leader = status.get("leader", 0)
-        return EtcdStatus(status["header"]["cluster_id"], leader != 0,
-                          leader == status["header"]["member_id"], tuple(status.get("errors", ())))
-    except (ValueError, LookupError, TypeError, AttributeError) as problem:
-        raise Unreadable(f"not the status of an etcd member: {problem}") from None
+    status = endpoints[0]["Status"]
+    header, leader = status["header"], status.get("leader", 0)
+    return EtcdStatus(header["cluster_id"], leader != 0, leader == header["member_id"],
+                      tuple(status.get("errors", ())))
 
 
 def probes(site: Site) -> tuple[Probe, ...]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from fournines.blueprint import replies
 from fournines.blueprint.predicate import Either, Fact, Not, OnAny, Predicate, Surely
 from fournines.blueprint.requests import FileFacts, Request
 from fournines.blueprint.scripts import run_once
@@ -19,8 +20,7 @@ _JOINED_S = 120.0
 
 def probe(members: tuple[str, ...]) -> Probe:
     """Whether the node has a Raft log."""
-    return Probe(HAS_DATA, dict.fromkeys(members, FileFacts((_LOG,))),
-                 lambda reply: isinstance(reply, dict) and reply.get(_LOG) is not None)
+    return Probe(HAS_DATA, dict.fromkeys(members, FileFacts((_LOG,))), replies.any_exists)
 
 
 def may_start(site: Site) -> Predicate | None:

@@ -5,12 +5,13 @@ Every acknowledged write is on a majority of the bricks. So if a majority stays,
 
 from __future__ import annotations
 
+from fournines.blueprint import replies
 from fournines.blueprint.node_names import name_list
 from fournines.blueprint.operation import Work
 from fournines.blueprint.predicate import All, Answers, Fact, OnEvery
-from fournines.blueprint.requests import JsonValue, Run
+from fournines.blueprint.requests import Run
 from fournines.blueprint.scripts import run_once
-from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.snapshot import Probe
 from fournines.layers.common.departure import Departure
 from fournines.layers.common.layer import Site
 from fournines.layers.glusterfs import artifacts, health
@@ -23,12 +24,10 @@ _PEERS = Run(("sh", "-c", "grep -rh ^hostname1= /var/lib/glusterd/peers | cut -d
                           '*) echo "$peer";; esac; done'))
 
 
-def parse_peers(reply: JsonValue) -> frozenset[str]:
+@replies.text
+def parse_peers(printed: str) -> frozenset[str]:
     """The addresses of glusterd's peers, each at the start of a line."""
-    text = reply.get("stdout") if isinstance(reply, dict) else None
-    if not isinstance(text, str):
-        raise Unreadable("not the output of a command")
-    return frozenset(line.split()[0] for line in text.splitlines() if line.strip())
+    return frozenset(line.split()[0] for line in printed.splitlines() if line.strip())
 
 
 def forget(site: Site, departure: Departure) -> Work:
@@ -50,5 +49,5 @@ def forget(site: Site, departure: Departure) -> Work:
         (Probe(FORMER, dict.fromkeys(members.staying, _PEERS),
                lambda reply: tuple(sorted(parse_peers(reply).difference(kept)))),
          Probe(BRICK_RUNS, dict.fromkeys(members.staying, Run(("pidof", "glusterfsd"), check=False)),
-               lambda reply: isinstance(reply, dict) and reply.get("rc") == 0)),
+               replies.succeeded)),
         (members.majority("the volume of the images", serves),))

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import base64
-import json
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from typing import Any
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Invariant, Members
 from fournines.blueprint.preconditions import first_entry
 from fournines.blueprint.predicate import All, Fact, OnEvery, Test
@@ -46,22 +46,18 @@ def as_key(option: str) -> str:
     return option.replace(".", "/")
 
 
-def parse_volume(reply: JsonValue) -> Volume:
+@replies.json_text("unexpected output of images_volume.py")
+def parse_volume(said: Any) -> Volume:
     """From ``images_volume.py facts``."""
-    printed = reply.get("stdout") if isinstance(reply, dict) else None
-    try:
-        said = json.loads(str(printed))
-        options = {as_key(str(name)): str(value) for name, value in said["options"].items()}
-        return Volume(bool(said["created"]), bool(said["started"]), int(said["peers"]), bool(said["mounted"]),
-                      int(said["copies"]), int(said["pending"]), options)
-    except (ValueError, KeyError, TypeError, AttributeError) as error:
-        raise Unreadable(f"unexpected output of images_volume.py: {error}") from None
+    options = {as_key(name): str(value) for name, value in said["options"].items()}
+    return Volume(bool(said["created"]), bool(said["started"]), int(said["peers"]), bool(said["mounted"]),
+                  int(said["copies"]), int(said["pending"]), options)
 
 
-def parse_bricks(reply: JsonValue) -> tuple[str, ...]:
+@replies.file
+def parse_bricks(definition: bytes | None) -> tuple[str, ...]:
     """The address of each brick, from glusterd's definition of the volume. Empty if it has none."""
-    text = base64.b64decode(str(reply["content"])).decode() if isinstance(reply, dict) else ""
-    return tuple(re.findall(r"^brick-\d+=([^:]+):", text, re.MULTILINE))
+    return tuple(re.findall(r"^brick-\d+=([^:]+):", (definition or b"").decode(), re.MULTILINE))
 
 
 def parse_daemon(reply: JsonValue) -> bool:

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import base64
 import csv
 import io
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Invariant, Listener, Members, Singleton, Spread
 from fournines.blueprint.drained import InService, UnlessDrained
 from fournines.blueprint.predicate import (
@@ -96,10 +96,7 @@ def _active(listener: Listener, chosen: str, up: Mapping[tuple[str, str], bool])
 
 def parse_addresses(reply: JsonValue, vips: Mapping[str, Vip]) -> tuple[str, ...]:
     """Names of the VIPs among the node's addresses, from the one-line output of ip(8)."""
-    text = reply.get("stdout") if isinstance(reply, dict) else None
-    if not isinstance(text, str):
-        raise Unreadable("not the output of ip")
-    held = set(re.findall(r"\binet ([0-9.]+)/", text))
+    held = set(re.findall(r"\binet ([0-9.]+)/", replies.stdout(reply)))
     return tuple(name for name, vip in vips.items() if str(vip.address) in held)
 
 
@@ -110,10 +107,10 @@ def parse_vrrp(reply: JsonValue) -> str:
 
 def noted(reply: JsonValue, missing: str) -> str:
     """The line in a state file. Raises Unreadable with ``missing`` if there is no file."""
-    content = reply.get("content") if isinstance(reply, dict) else None
-    if not isinstance(content, str):
+    content = replies.content(reply)
+    if content is None:
         raise Unreadable(missing)
-    return base64.b64decode(content).decode("ascii", "replace").strip()
+    return content.decode("ascii", "replace").strip()
 
 
 def probes(site: Site) -> tuple[Probe, ...]:

@@ -9,6 +9,7 @@ import hashlib
 from collections.abc import Mapping
 from dataclasses import dataclass
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.drained import UnlessDrained
 from fournines.blueprint.predicate import (
@@ -24,7 +25,7 @@ from fournines.blueprint.predicate import (
     unless_false,
 )
 from fournines.blueprint.requests import FileFacts, JsonValue, RemoveFile, Request, Run, WriteFile
-from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
+from fournines.blueprint.snapshot import Probe, Snapshot
 from fournines.blueprint.steps import Gate, On, OnChange, Service, Step, restart_of
 from fournines.cluster.topology import Node
 from fournines.layers.common.layer import Site
@@ -48,10 +49,8 @@ class Configurations:
 
 def parse_configurations(reply: JsonValue) -> Configurations:
     """Parse the facts of the two files."""
-    if not isinstance(reply, dict):
-        raise Unreadable("the reply has no file facts")
-    facts = [reply.get(path) for path in (artifacts.HAPROXY, artifacts.KEEPALIVED)]
-    return Configurations(*(str(each["sha256"]) if isinstance(each, dict) else "" for each in facts))
+    digests = replies.digests(reply)
+    return Configurations(digests.get(artifacts.HAPROXY, ""), digests.get(artifacts.KEEPALIVED, ""))
 
 
 def probe(site: Site) -> Probe:

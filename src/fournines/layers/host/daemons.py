@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.predicate import Fact, OnEvery
 from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe
-from fournines.layers.host.health import parse_text
 from fournines.on_node.lib.unit_status import CANNOT_QUERY
 
 PROBE = "host.failing queries"
@@ -17,7 +17,7 @@ _SHOW = Run(("systemctl", "show", "--property=Id,ActiveState,StatusText", "fourn
 def parse(reply: JsonValue) -> tuple[str, ...]:
     """The running units that report a failing query, each with its text. A stopped unit keeps its last."""
     reports = []
-    for block in parse_text(reply).split("\n\n"):
+    for block in replies.stripped(reply).split("\n\n"):
         unit = dict(line.partition("=")[::2] for line in block.splitlines())
         if unit.get("ActiveState") == "active" and unit.get("StatusText", "").startswith(CANNOT_QUERY):
             reports.append(f"{unit['Id']} {unit['StatusText']}")

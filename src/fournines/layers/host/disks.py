@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import re
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.predicate import Fact, OnEvery
 from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.findings import Severity
-from fournines.layers.host.health import parse_text
 
 PROBE = "host.nearly_full"
 FULL_PERCENT = 85
@@ -22,7 +22,7 @@ _ROW = re.compile(r"^ *(?:(\d+)%|-) +(?:(\d+)%|-) +(/.*)$", re.MULTILINE)
 
 def parse_full(reply: JsonValue) -> tuple[str, ...]:
     """The mount points that are short of space or of inodes."""
-    if not (rows := _ROW.findall(parse_text(reply))):
+    if not (rows := _ROW.findall(replies.stripped(reply))):
         raise Unreadable("df lists no local file system")
     return tuple(target for *used, target in rows if any(int(each or 0) >= FULL_PERCENT for each in used))
 

@@ -8,10 +8,11 @@ import time
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.preconditions import precondition
 from fournines.blueprint.predicate import Evaluation, Fact, OnEvery, Test, unless_false
-from fournines.blueprint.requests import JsonValue, Run
+from fournines.blueprint.requests import Run
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
 from fournines.blueprint.steps import Step
 from fournines.cluster.tls.settings import WARNING_DAYS
@@ -39,10 +40,10 @@ def _probe(name: str) -> str:
     return f"tls.{name.lower()}_certificate_days"
 
 
-def parse_days(reply: JsonValue) -> int:
+@replies.text
+def parse_days(printed: str) -> int:
     """The whole days until the first certificate of a chain expires. Negative once it has."""
-    ends = re.findall(r"^ +Not After : (.+)$", str(reply.get("stdout")) if isinstance(reply, dict) else "",
-                      re.MULTILINE)
+    ends = re.findall(r"^ +Not After : (.+)$", printed, re.MULTILINE)
     if not ends:
         raise Unreadable("the file has no certificate")
     return int((min(map(ssl.cert_time_to_seconds, ends)) - time.time()) // _DAY_S)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.predicate import All, Evaluation, Fact, OnEvery, Test
 from fournines.blueprint.requests import JsonValue, Run
@@ -39,23 +40,16 @@ def as_key(setting: str) -> str:
     return setting.replace(".", "/")
 
 
-def parse_text(reply: JsonValue) -> str:
-    """A command's output, stripped."""
-    if not isinstance(reply, dict) or not isinstance(printed := reply.get("stdout"), str):
-        raise Unreadable("no output")
-    return printed.strip()
-
-
 def parse_kernel(reply: JsonValue) -> dict[str, str]:
     """Parse the output of ``sysctl`` into values by name, with slashes."""
-    pairs = (line.partition("=") for line in parse_text(reply).splitlines())
+    pairs = (line.partition("=") for line in replies.stripped(reply).splitlines())
     return {as_key(name.strip()): value.strip() for name, equals, value in pairs if equals}
 
 
 def parse_clock(reply: JsonValue) -> Clock:
     """From ``chronyc -c tracking``: reference, address, stratum, time, offset of the clock, last offset, ...,
     leap status (chronyc(1))."""
-    fields = parse_text(reply).split(",")
+    fields = replies.stripped(reply).split(",")
     try:
         stratum, offset_s = int(fields[2]), abs(float(fields[4]))
     except (IndexError, ValueError):
@@ -101,9 +95,10 @@ def probes(cluster: Cluster, desired: Mapping[str, int]) -> tuple[Probe, ...]:
     """The probes for every node."""
     nodes = [node.name for node in cluster.nodes]
     return (
-        Probe(NAME, dict.fromkeys(nodes, Run(("uname", "-n"))), parse_text),
+        Probe(NAME, dict.fromkeys(nodes, Run(("uname", "-n"))), replies.stripped),
         Probe(KERNEL, dict.fromkeys(nodes, Run(("sysctl", *desired), check=False)), parse_kernel),
-        Probe(TIMEKEEPER, dict.fromkeys(nodes, Run(("chronyc", "-c", "activity"), timeout_s=5)), parse_text),
+        Probe(TIMEKEEPER, dict.fromkeys(nodes, Run(("chronyc", "-c", "activity"), timeout_s=5)),
+              replies.stripped),
         Probe(CLOCK, dict.fromkeys(nodes, Run(("chronyc", "-cn", "tracking"), timeout_s=5)), parse_clock),
     )
 

@@ -5,16 +5,15 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
-from typing import Any
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.preconditions import precondition
 from fournines.blueprint.predicate import Evaluation, OnEvery
-from fournines.blueprint.requests import JsonValue, Run
-from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
+from fournines.blueprint.requests import Run
+from fournines.blueprint.snapshot import Probe, Snapshot
 from fournines.blueprint.steps import Step
 from fournines.cluster.topology import Cluster, Node
-from fournines.layers.host.health import parse_text
 
 PROBE = "host.interfaces"
 # $1: interfaces, $2: addresses. ip prints nothing for an interface or a route that does not exist.
@@ -58,18 +57,21 @@ class Seen:
     """The source address for each peer that has a route."""
 
 
-def parse(reply: JsonValue) -> Seen:
+@replies.text
+def parse(printed: str) -> Seen:
     """The output of ``_SHOW``: one JSON list per line."""
-    try:
-        items: list[dict[str, Any]] = [item for line in parse_text(reply).splitlines()
-                                       for item in json.loads(line)]
-        links = [item for item in items if "ifname" in item]
-        return Seen({link["ifname"]: tuple(each["local"] for each in link["addr_info"]
-                                           if each["family"] == "inet") for link in links},
-                    {link["ifname"]: link["master"] for link in links if "master" in link},
-                    {item["dst"]: item.get("prefsrc", "") for item in items if "dst" in item})
-    except (ValueError, KeyError, TypeError) as problem:
-        raise Unreadable(f"not the output of ip: {problem}") from None
+    addresses, masters, sources = {}, {}, {}
+    with replies.or_unreadable("not the output of ip"):
+        items = [item for line in printed.strip().splitlines() for item in json.loads(line)]
+        for item in items:
+            if "ifname" in item:
+                name, held = item["ifname"], item["addr_info"]
+                addresses[name] = tuple(each["local"] for each in held if each["family"] == "inet")
+                if "master" in item:
+                    masters[name] = item["master"]
+            if "dst" in item:
+                sources[item["dst"]] = item.get("prefsrc", "")
+    return Seen(addresses, masters, sources)
 
 
 @dataclass(frozen=True, slots=True)

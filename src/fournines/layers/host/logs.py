@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from urllib.parse import urlsplit
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Contribution, Invariant
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.operation import Work
@@ -83,8 +84,7 @@ def contribution(site: Site) -> Contribution:
     nodes, url = tuple(node.name for node in cluster.nodes), urlsplit(_server(cluster))
     host, port = url.hostname or "", url.port or _PORTS[url.scheme]
     files = (_rsyslog if unit == SYSLOG_UNIT else _uploader)(site.distribution.layout, url.scheme, host, port)
-    reaches = Probe(REACHES, dict.fromkeys(nodes, TcpConnect(host, port, 3.0)),
-                    lambda reply: isinstance(reply, dict) and reply.get("open") is True, costly=True)
+    reaches = Probe(REACHES, dict.fromkeys(nodes, TcpConnect(host, port, 3.0)), replies.is_open, costly=True)
     # The uploader is not active between its attempts.
     started = Gate(Fact(RUNS) if unit == SYSLOG_UNIT else All(()), 30.0)
     return Contribution(

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from fournines.blueprint import drained
+from fournines.blueprint import drained, replies
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.operation import Work, wait_for
 from fournines.blueprint.predicate import Fact, OnEvery, Surely, Test
@@ -64,10 +64,9 @@ def boot_ids(nodes: Iterable[str]) -> Probe:
 
 
 def _parse_boot_id(reply: JsonValue) -> str:
-    text = str(reply.get("stdout", "")).strip() if isinstance(reply, dict) else ""
-    if not text:
+    if not (boot_id := replies.stripped(reply)):
         raise Unreadable("no boot id")
-    return text
+    return boot_id
 
 
 def reboot(node: str, boot_id: str) -> Work:

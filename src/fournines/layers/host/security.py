@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-import json
 from dataclasses import dataclass
+from typing import Any
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.predicate import Evaluation, OnEvery
-from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
+from fournines.blueprint.requests import NODE_PYTHON, Run
 from fournines.blueprint.scripts import source
-from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
+from fournines.blueprint.snapshot import Probe, Snapshot
 from fournines.findings import Severity
 
 PROBE, INVARIANT = "host.security_updates", "no security update from Debian is pending"
@@ -26,14 +27,11 @@ class SecurityUpdates:
     """None if it has no such list."""
 
 
-def parse(reply: JsonValue) -> SecurityUpdates:
+@replies.json_text("not a list of security updates")
+def parse(said: Any) -> SecurityUpdates:
     """Parse the output of ``security_updates.py``."""
-    try:
-        said = json.loads(str(reply["stdout"]) if isinstance(reply, dict) else "")
-        age_s = said["age_s"]
-        return SecurityUpdates(tuple(said["pending"]), None if age_s is None else age_s // 86400)
-    except (ValueError, KeyError, TypeError) as problem:
-        raise Unreadable(f"not a list of security updates: {problem}") from None
+    age_s = said["age_s"]
+    return SecurityUpdates(tuple(said["pending"]), None if age_s is None else age_s // 86400)
 
 
 @dataclass(frozen=True, slots=True)

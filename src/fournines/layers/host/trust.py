@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Contribution
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.operation import Work
@@ -41,8 +42,7 @@ def leftovers(cluster: Cluster) -> Work:
     if not nodes or not cluster.tls.apis or cluster.tls.former_keys:
         return Work()
     paths = (tls.OVN.key, tls.NODE.certificate, tls.NODE.key)
-    probe = Probe("host.former_key", dict.fromkeys(nodes, FileFacts(paths)),
-                  lambda reply: isinstance(reply, dict) and any(reply.values()))
+    probe = Probe("host.former_key", dict.fromkeys(nodes, FileFacts(paths)), replies.any_exists)
     return Work((Step("host: remove the key that only controllers need", On.EACH,
                       dict.fromkeys(nodes, tuple(map(RemoveFile, paths))),
                       why="it opens the controllers' back ends", unless=Not(Surely(Fact(probe.name)))),),

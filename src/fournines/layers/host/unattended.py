@@ -5,10 +5,11 @@ Their settings are written only on nodes that have one of them.
 
 from __future__ import annotations
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.predicate import Fact, OnEvery
-from fournines.blueprint.requests import JsonValue, Run, WriteFile
-from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.requests import Run, WriteFile
+from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Gate, On, Step
 from fournines.findings import Severity
 from fournines.formats.document import notice
@@ -30,16 +31,9 @@ fi
 _NONE = Fact(PROBE, desired=())
 
 
-def parse_enabled(reply: JsonValue) -> tuple[str, ...]:
-    """The programs that may restart services."""
-    if not isinstance(reply, dict):
-        raise Unreadable("not the output of a command")
-    return tuple(str(reply.get("stdout", "")).split())
-
-
 def probe(nodes: tuple[str, ...]) -> Probe:
     """It reads their effective settings."""
-    return Probe(PROBE, dict.fromkeys(nodes, Run(("sh", "-c", _ENABLED))), parse_enabled)
+    return Probe(PROBE, dict.fromkeys(nodes, Run(("sh", "-c", _ENABLED))), replies.words)
 
 
 def step(nodes: tuple[str, ...]) -> Step:

@@ -6,11 +6,13 @@ import json
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from typing import Any
 
+from fournines.blueprint import replies
 from fournines.blueprint.predicate import Evaluation
-from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Request, Run, RunInUnit, WriteFile
+from fournines.blueprint.requests import NODE_PYTHON, Request, Run, RunInUnit, WriteFile
 from fournines.blueprint.scripts import script, source
-from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
+from fournines.blueprint.snapshot import Probe, Snapshot
 from fournines.distros import debian
 
 PROBE, SCRIPT = "host.updates", "/usr/lib/fournines/package_updates.py"
@@ -55,14 +57,11 @@ class Updates:
     """The packages that it keeps back."""
 
 
-def parse_updates(reply: JsonValue) -> Updates:
+@replies.json_text("not a list of updates")
+def parse_updates(said: Any) -> Updates:
     """Parse the output of ``package_updates.py list``."""
-    try:
-        said = json.loads(str(reply["stdout"]) if isinstance(reply, dict) else "")
-        return Updates(tuple(Update(name, old, new, tuple(layers))
-                             for name, old, new, layers in said["updates"]), tuple(said["kept"]))
-    except (ValueError, KeyError, TypeError) as problem:
-        raise Unreadable(f"not a list of updates: {problem}") from None
+    updates = tuple(Update(name, old, new, tuple(layers)) for name, old, new, layers in said["updates"])
+    return Updates(updates, tuple(said["kept"]))
 
 
 def _script(*arguments: str, env: Mapping[str, str], timeout_s: float) -> Run:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from fournines.blueprint import replies
 from fournines.blueprint.predicate import Either, Evaluation, Fact, Predicate
 from fournines.blueprint.requests import ReadFile, WriteFile
 from fournines.blueprint.snapshot import Probe, Snapshot
@@ -47,7 +48,7 @@ def may_join(members: tuple[str, ...]) -> Predicate:
 
 def probe(members: tuple[str, ...]) -> Probe:
     """Whether the node has the marker."""
-    return Probe(MEMBER, dict.fromkeys(members, ReadFile(MEMBER_MARKER)), lambda reply: reply is not None)
+    return Probe(MEMBER, dict.fromkeys(members, ReadFile(MEMBER_MARKER)), replies.exists)
 
 
 def mark_step(members: tuple[str, ...], needs: tuple[str, ...]) -> Step:

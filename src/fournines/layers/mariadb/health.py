@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-import base64
 import json
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from typing import Any
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Invariant, Members
 from fournines.blueprint.predicate import Agree, All, Answers, Either, Fact, OnEvery, Surely, Test
+from fournines.blueprint.replies import Completed
 from fournines.blueprint.requests import NODE_PYTHON, HttpGet, JsonValue, ReadFile, Run
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
 from fournines.blueprint.steps import Meter, Remaining
@@ -113,7 +115,7 @@ _QUERY = Run(("mariadb", "--no-defaults", "--batch", "--skip-column-names"), tim
 
 def parse_state(reply: JsonValue) -> DatabaseState:
     """From the answer to ``GET /state``."""
-    body = _object(_object(reply).get("body"))
+    body = _object(replies.http_body(reply))
     status, waiting = _object(body.get("status")), body.get("waiting")
     if not isinstance(body.get("serving"), bool):
         raise Unreadable("the health endpoint's response has no field serving")
@@ -150,58 +152,51 @@ def state_transfer(members: tuple[str, ...]) -> Meter:
     return Meter(Probe(SIZE, dict.fromkeys(members, request), _parse_data_directory), read)
 
 
-def _parse_data_directory(reply: JsonValue) -> DataDirectory:
-    try:
-        state, mib, *_ = str(reply.get("stdout") if isinstance(reply, dict) else "").split()
+@replies.text
+def _parse_data_directory(printed: str) -> DataDirectory:
+    with replies.or_unreadable("not a unit's state and the output of du"):
+        state, mib, *_ = printed.split()
         return DataDirectory(state == "activating", int(mib))
-    except ValueError:
-        raise Unreadable("not a unit's state and the output of du") from None
 
 
-def parse_history(reply: JsonValue) -> History:
+@replies.file
+def parse_history(content: bytes | None) -> History:
     """From grastate.dat, which is there once Galera has run."""
-    if reply is None:
+    if content is None:
         return History(blank=True, recorded=False)
-    content = _object(reply).get("content")
-    if not isinstance(content, str):
-        raise Unreadable("no content")
-    position = position_in(base64.b64decode(content).decode(errors="replace"))
+    position = position_in(content.decode(errors="replace"))
     return History(position.blank, recorded=True, uuid=position.uuid)
 
 
-def parse_own(reply: JsonValue) -> Own:
+@replies.json_text("not a list of databases")
+def parse_own(names: Any) -> Own:
     """From ``mysql_data.py own``."""
-    printed = _object(reply).get("stdout")
-    try:
-        names = json.loads(str(printed))
-    except ValueError:
-        raise Unreadable(f"not JSON: {str(printed).strip()[:80]}") from None
     if not isinstance(names, list):
         raise Unreadable("not a list of databases")
     return Own(tuple(map(str, names)))
 
 
-def parse_accounts(reply: JsonValue) -> Accounts:
+@replies.json_text("unexpected output of sql_accounts.py")
+def parse_accounts(said: Any) -> Accounts:
     """From ``sql_accounts.py facts``."""
-    said = _object(_object(reply).get("stdout"))
-    return Accounts({str(user): str(digest) for user, digest in _object(said.get("accounts")).items()},
-                    str(said.get("sst", "")))
+    digests = {user: str(digest) for user, digest in said["accounts"].items()}
+    return Accounts(digests, str(said.get("sst", "")))
 
 
 def parse_capacity(reply: JsonValue) -> Capacity:
     """From the row that the query prints."""
-    match str(_object(reply).get("stdout")).split():
+    match replies.words(reply):
         case [free, rejects]:
             return Capacity(int(free), rejects)
     raise Unreadable("not the row of the query")
 
 
-def parse_user(reply: JsonValue) -> bool:
+@replies.command
+def parse_user(done: Completed) -> bool:
     """From ``getent passwd``, which exits with 2 for an unknown user."""
-    rc = _object(reply).get("rc")
-    if rc not in {0, 2}:
-        raise Unreadable(f"getent exited with {rc}")
-    return rc == 0
+    if done.code not in (0, 2):
+        raise Unreadable(f"getent exited with {done.code}")
+    return done.code == 0
 
 
 def _object(value: JsonValue) -> dict[str, JsonValue]:

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Invariant, Members
 from fournines.blueprint.predicate import Answers, Fact, OnEvery
-from fournines.blueprint.requests import JsonValue, Run
-from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.requests import Run
+from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.unit_active import active
 from fournines.layers.common.layer import Site
 from fournines.layers.memcached.artifacts import PORT, STATS_SCRIPT, WATCHDOG_UNIT, guarded, local_address
@@ -24,15 +25,13 @@ class Memcached:
     connections: int
 
 
-def parse_memcached(reply: JsonValue) -> Memcached:
+@replies.text
+def parse_memcached(printed: str) -> Memcached:
     """Parse the ``STAT name value`` lines of ``stats``."""
-    text = reply.get("stdout") if isinstance(reply, dict) else None
-    lines = [line.split(" ", 2) for line in text.splitlines()] if isinstance(text, str) else []
+    lines = [line.split(" ", 2) for line in printed.splitlines()]
     stats = {words[1]: words[2] for words in lines if len(words) == 3 and words[0] == "STAT"}
-    try:
+    with replies.or_unreadable("not the statistics of memcached"):
         return Memcached(stats["version"], int(stats["limit_maxbytes"]) >> 20, int(stats["max_connections"]))
-    except (KeyError, ValueError) as problem:
-        raise Unreadable(f"not the statistics of memcached: {problem}") from None
 
 
 def probes(site: Site) -> tuple[Probe, ...]:

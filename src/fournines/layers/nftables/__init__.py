@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from fournines.blueprint import unit_active
+from fournines.blueprint import replies, unit_active
 from fournines.blueprint.contribution import Contribution, Exchange, Invariant
 from fournines.blueprint.files import NodeDirectory, NodeFile
 from fournines.blueprint.operation import Work
 from fournines.blueprint.predicate import Fact, OnEvery, Test
-from fournines.blueprint.requests import JsonValue, Run
+from fournines.blueprint.requests import Run
 from fournines.blueprint.scripts import script
-from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Gate, OnChange, Service
 from fournines.cluster.topology import Cluster
 from fournines.formats import systemd
@@ -41,7 +41,7 @@ def _contribute(site: Site) -> Contribution:
                           on_change=OnChange.RELOAD, effective=loaded),),
         checks=lockout.checks(site.cluster, spec),
         probes=(*lockout.probes(site.cluster, spec), unit_active.active(ACTIVE, UNIT, nodes),
-                Probe(TABLE, dict.fromkeys(nodes, Run(_command("check"), timeout_s=10)), _parse_state)),
+                Probe(TABLE, dict.fromkeys(nodes, Run(_command("check"), timeout_s=10)), replies.stripped)),
         invariants=(Invariant(f"every node has the nftables table {ruleset.TABLE}, unchanged",
                               OnEvery(nodes, loaded),
                               "apply again, and find out what flushed or edited the ruleset"),))
@@ -64,13 +64,6 @@ def _unit() -> systemd.Document:
                     "ExecStart": load, "ExecReload": load, "ExecStop": systemd.command(_command("unload"))},
         "Install": {"WantedBy": "multi-user.target nftables.service"},
     })
-
-
-def _parse_state(reply: JsonValue) -> str:
-    """``loaded``, ``changed`` or ``missing``."""
-    if not isinstance(reply, dict) or not isinstance(printed := reply.get("stdout"), str):
-        raise Unreadable("no output")
-    return printed.strip()
 
 
 def _leftovers(cluster: Cluster) -> Work:

@@ -5,10 +5,11 @@ from __future__ import annotations
 from functools import partial
 from ipaddress import ip_address, ip_network
 
+from fournines.blueprint import replies
 from fournines.blueprint.preconditions import precondition
 from fournines.blueprint.predicate import Fact
 from fournines.blueprint.requests import JsonValue, Run
-from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Step
 from fournines.cluster.topology import Cluster
 from fournines.layers.nftables import ruleset
@@ -31,10 +32,7 @@ if [ "$3" = "$0" ] || ip route get "$1" from "$3" | grep -qF " dev $interface ";
 
 def _parse(spec: FirewallSpec, reply: JsonValue) -> str:
     """The client that would be locked out."""
-    printed = reply.get("stdout") if isinstance(reply, dict) else None
-    if not isinstance(printed, str):
-        raise Unreadable("not the output of a command")
-    client = printed.strip().partition("%")[0]
+    client = replies.stripped(reply).partition("%")[0]
     is_cut_off = client and not any(ip_address(client) in ip_network(each) for each in spec.external_clients)
     return client if is_cut_off else _NONE
 

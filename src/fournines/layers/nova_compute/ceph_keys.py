@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Contribution
 from fournines.blueprint.operation import Work
 from fournines.blueprint.predicate import Fact
@@ -18,7 +19,7 @@ from fournines.cluster.topology import Cluster
 from fournines.formats.document import notice
 from fournines.layers.common import backends
 from fournines.layers.common.layer import Site
-from fournines.layers.nova_compute.health import LIBVIRT_UNIT, NOVA_UNIT, succeeded
+from fournines.layers.nova_compute.health import LIBVIRT_UNIT, NOVA_UNIT
 
 SCRIPT = "/usr/lib/fournines/libvirt_secret"
 HAS_KEYS = "compute.ceph_keys"
@@ -57,7 +58,7 @@ def contribution(site: Site, computes: Sequence[str]) -> Contribution:
         steps=(Step("compute: give libvirt the Ceph keys", On.EACH, dict.fromkeys(computes, requests),
                     "instances start with them", unless=Fact(HAS_KEYS),
                     needs=(start_of("compute", NOVA_UNIT),)),),
-        probes=(Probe(HAS_KEYS, dict.fromkeys(computes, is_current), succeeded),))
+        probes=(Probe(HAS_KEYS, dict.fromkeys(computes, is_current), replies.succeeded),))
 
 
 def hook(cluster: Cluster, changes: Mapping[str, str]) -> str:

@@ -5,6 +5,7 @@ libvirt's own connection between computes runs over SSH; see ``migration``.
 
 from __future__ import annotations
 
+from fournines.blueprint import replies
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.predicate import Fact
 from fournines.blueprint.requests import Run, Unit
@@ -71,5 +72,5 @@ def probes(site: Site, nodes: tuple[str, ...]) -> tuple[Probe, ...]:
     if not backends.uses_tls(site.cluster):
         return ()
     is_set = Run(("sh", "-c", _IS_SET, _QEMU_CONFIG), check=False)
-    return (Probe(_CONSOLE_TLS, dict.fromkeys(nodes, is_set), health.succeeded),
+    return (Probe(_CONSOLE_TLS, dict.fromkeys(nodes, is_set), replies.succeeded),
             _reload(site, nodes).probe())

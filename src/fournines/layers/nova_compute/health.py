@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Invariant, Members
 from fournines.blueprint.drained import UnlessDrained
 from fournines.blueprint.predicate import All, Answers, Fact, OnAnyIncluded, OnEvery, Predicate
-from fournines.blueprint.requests import JsonValue, Run
+from fournines.blueprint.requests import Run
 from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.unit_active import active
 from fournines.findings import Severity
@@ -20,17 +21,12 @@ METADATA_UNIT = "neutron-ovn-metadata-agent.service"
 LIBVIRT_ANSWERS = Answers(LIBVIRT)
 
 
-def succeeded(reply: JsonValue) -> bool:
-    """Whether a command exited with 0."""
-    return isinstance(reply, dict) and reply.get("rc") == 0
-
-
 def probes(nodes: tuple[str, ...]) -> tuple[Probe, ...]:
     """What each compute is asked."""
     return (
-        Probe(KVM, dict.fromkeys(nodes, Run(("test", "-c", "/dev/kvm"), check=False)), succeeded),
+        Probe(KVM, dict.fromkeys(nodes, Run(("test", "-c", "/dev/kvm"), check=False)), replies.succeeded),
         Probe(LIBVIRT, dict.fromkeys(nodes, Run(("virsh", "--connect=qemu:///system", "hostname"))),
-              succeeded),
+              replies.succeeded),
         active(NOVA, NOVA_UNIT, nodes),
         active(METADATA, METADATA_UNIT, nodes),
         active(SSH, migration.UNIT, nodes),

@@ -6,10 +6,11 @@ import re
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.preconditions import precondition
 from fournines.blueprint.predicate import Evaluation, OnEvery
-from fournines.blueprint.requests import JsonValue, Run
+from fournines.blueprint.requests import Run
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
 from fournines.blueprint.steps import On, Step
 from fournines.cluster.specs.compute_hardware import ComputeHardware, HugePages, by_compute, cpus_in
@@ -39,9 +40,9 @@ class Kernel:
     """MemAvailable less a margin."""
 
 
-def parse_kernel(reply: JsonValue) -> Kernel:
-    """Parse the probe's reply."""
-    printed = str(reply.get("stdout")) if isinstance(reply, dict) else ""
+@replies.text
+def parse_kernel(printed: str) -> Kernel:
+    """Parse the output of ``_READ``."""
     values = dict(re.findall(r"(?m)^(\w+): +([0-9,-]+)", printed))
     if "CPUs" not in values:
         raise Unreadable("no list of CPUs")

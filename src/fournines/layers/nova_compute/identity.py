@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from fournines.blueprint import replies
 from fournines.blueprint.predicate import Fact
 from fournines.blueprint.requests import ReadFile
 from fournines.blueprint.scripts import run_once
@@ -15,7 +16,7 @@ PYTHON = ("python3", "-I")
 
 def probes(joining: tuple[str, ...]) -> tuple[Probe, ...]:
     """Whether each joining compute has an identity."""
-    probe = Probe(HAS_ID, dict.fromkeys(joining, ReadFile(ID_FILE)), lambda reply: reply is not None)
+    probe = Probe(HAS_ID, dict.fromkeys(joining, ReadFile(ID_FILE)), replies.exists)
     return (probe,) if joining else ()
 
 

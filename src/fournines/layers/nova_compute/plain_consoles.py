@@ -5,6 +5,7 @@ An instance that was started before TLS keeps its plain console until it is migr
 
 from __future__ import annotations
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Contribution, Invariant
 from fournines.blueprint.predicate import All, Fact, Not, OnAny, OnEvery, Surely
 from fournines.blueprint.requests import RemoveFile, Request, Run, Unit, WriteFile
@@ -15,7 +16,6 @@ from fournines.formats import systemd
 from fournines.layers.common import backends
 from fournines.layers.common.backends import CONSOLE_UNIT
 from fournines.layers.common.layer import Site
-from fournines.layers.nova_compute.health import succeeded
 
 ACCEPT, REFUSE = "compute: accept consoles without TLS", "compute: refuse consoles without TLS"
 EXISTS, ACCEPTED, PROXY = "compute.plain_console", "compute.plain_consoles_accepted", "compute.console_proxy"
@@ -40,7 +40,7 @@ def contribution(site: Site, computes: tuple[str, ...]) -> Contribution:
         return dict.fromkeys(proxies, (request, Unit("daemon-reload"), restart))
 
     def probe(name: str, nodes: tuple[str, ...], command: str) -> Probe:
-        return Probe(name, dict.fromkeys(nodes, Run(("sh", "-c", command), check=False)), succeeded)
+        return Probe(name, dict.fromkeys(nodes, Run(("sh", "-c", command), check=False)), replies.succeeded)
 
     ready, notice = Gate(Fact(PROXY), _READY_S), "open consoles are closed when their proxy restarts"
     return Contribution(

@@ -11,12 +11,13 @@ from functools import partial
 from ipaddress import IPv4Address
 from typing import Any
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.predicate import All, Fact, OnAny, OnEvery, Predicate, Test
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
 from fournines.blueprint.scripts import script
-from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Gate, On, Step, restart_of
 from fournines.cluster.topology import Node
 from fournines.layers.common import backends
@@ -63,12 +64,10 @@ def list_request(site: Site, node: Node, service: ApiService, registry: Registry
     return _request(site, node, "list", {"lists": {"rows": desired}})
 
 
-def rows(reply: JsonValue) -> list[list[Any]]:
+@replies.json_text("not a list from an API")
+def rows(listing: Any) -> list[list[Any]]:
     """Parse the reply to ``list_request``."""
-    try:
-        return list(json.loads(str(reply["stdout"]) if isinstance(reply, dict) else "")["rows"])
-    except (ValueError, KeyError, TypeError) as problem:
-        raise Unreadable(f"not a list from an API: {problem}") from None
+    return list(listing["rows"])
 
 
 def parse_registry(key: str, reply: JsonValue) -> frozenset[str]:

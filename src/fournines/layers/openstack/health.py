@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import partial
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Invariant, Members
 from fournines.blueprint.predicate import (
     All,
@@ -17,7 +18,7 @@ from fournines.blueprint.predicate import (
     Predicate,
 )
 from fournines.blueprint.requests import HttpGet, JsonValue, TcpConnect
-from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.unit_active import active
 from fournines.layers.common.layer import Site
 from fournines.layers.openstack import active_passive, agent_check, settings, synthetic_requests
@@ -80,33 +81,14 @@ def _page_probe(frontend: Frontend) -> str:
     return f"api.page.{frontend.name}"
 
 
-def _is_open(reply: JsonValue) -> bool:
-    return isinstance(reply, dict) and reply.get("open") is True
-
-
-def parse_status(reply: JsonValue) -> int:
-    """The HTTP status of a health page."""
-    status = reply.get("status") if isinstance(reply, dict) else None
-    if not isinstance(status, int):
-        raise Unreadable("not an HTTP response")
-    return status
-
-
 def parse_records(reply: JsonValue, later: tuple[str, ...] = ()) -> Records:
     """Parse the output of ``identity_records.py facts``."""
-    try:
-        said = json.loads(_stdout(reply))
+    with replies.or_unreadable("cannot parse Keystone's records"):
+        said = json.loads(replies.stdout(reply))
         schemas = {name: Schema(tuple(map(str, schema["at"])), tuple(map(str, schema["heads"])), later)
                    for name, schema in said["schemas"].items()}
         return Records(schemas, str(said["mark"]), tuple(" ".join(row) for row in said["endpoints"]),
                        tuple(map(str, said["users"])), said.get("metadefs") is True)
-    except (ValueError, KeyError, TypeError, AttributeError) as problem:
-        raise Unreadable(f"cannot parse Keystone's records: {problem}") from None
-
-
-def _stdout(reply: JsonValue) -> str:
-    text = reply.get("stdout") if isinstance(reply, dict) else None
-    return text if isinstance(text, str) else ""
 
 
 def probes(site: Site) -> tuple[Probe, ...]:
@@ -115,14 +97,14 @@ def probes(site: Site) -> tuple[Probe, ...]:
     pages = (Probe(health_probe(service),
                    {node.name: HttpGet(f"{service.member_url(site, node)}{service.check_path}", _PAGE_S)
                     for node in nodes},
-                   parse_status) for service in chosen(site.cluster) if service.port)
+                   replies.http_status) for service in chosen(site.cluster) if service.port)
     facts = records.facts_request(site)
     others = (active_passive.probes(site) if settings.is_active_passive(site.cluster) else
               (agent_check.probe(site), *(active(companion_probe(unit), unit, site.controllers)
                                           for service in chosen(site.cluster)
                                           for unit in service.daemons)))
     frontends = (Probe(frontend_probe(each), {node.name: TcpConnect(str(node.management), each.port, 5.0)
-                                              for node in nodes}, _is_open)
+                                              for node in nodes}, replies.is_open)
                  for service in chosen(site.cluster) for each in service.frontends)
     own = (probe for service in chosen(site.cluster) for probe in service.probes(site))
     return (*pages, *others, *frontends, *_frontend_pages(site), *own,
@@ -138,7 +120,7 @@ def _frontend_pages(site: Site) -> Iterator[Probe]:
                 port_and_path = f"{frontend.port}{frontend.request_path}"
                 requests = {node.name: HttpGet(f"http://{node.management}:{port_and_path}", _PAGE_S)
                             for node in site.cluster.controllers}
-                yield Probe(_page_probe(frontend), requests, parse_status, costly=bool(frontend.page))
+                yield Probe(_page_probe(frontend), requests, replies.http_status, costly=bool(frontend.page))
 
 
 def healthy(service: ApiService) -> Predicate:

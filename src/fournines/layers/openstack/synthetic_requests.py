@@ -8,12 +8,14 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator, Mapping
 from dataclasses import asdict, dataclass, field
+from typing import Any
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.predicate import Answers, Evaluation, Fact, OnAny, OnEvery
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
 from fournines.blueprint.scripts import source
-from fournines.blueprint.snapshot import Absent, Probe, Snapshot, Unreadable
+from fournines.blueprint.snapshot import Absent, Probe, Snapshot
 from fournines.cluster.topology import Node
 from fournines.layers.common.layer import Site
 from fournines.layers.openstack import settings
@@ -127,14 +129,11 @@ def run(routes: Mapping[str, Route], users: Mapping[str, object]) -> Run:
                timeout_s=4 * _RESPONSE_S)   # a login and a request, after a first attempt that failed early
 
 
-def parse_responses(reply: JsonValue) -> dict[str, dict[str, Response]]:
+@replies.json_text("cannot parse the synthetic checks' results")
+def parse_responses(printed: Any) -> dict[str, dict[str, Response]]:
     """Parse the script's output, by route and service."""
-    try:
-        printed = json.loads(str(reply["stdout"]) if isinstance(reply, dict) else "")
-        return {route: {service: Response(**result) for service, result in results.items()}
-                for route, results in printed.items()}
-    except (ValueError, KeyError, TypeError, AttributeError) as problem:
-        raise Unreadable(f"cannot parse the synthetic checks' results: {problem}") from None
+    return {route: {service: Response(**result) for service, result in results.items()}
+            for route, results in printed.items()}
 
 
 def _all_served(reply: JsonValue) -> bool | Absent:

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.node_names import name_list
 from fournines.blueprint.operation import Work
 from fournines.blueprint.predicate import All, Fact, Not, OnAny, OnEvery, Test
 from fournines.blueprint.requests import JsonValue, Run
-from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Step
 from fournines.cluster.topology import GATEWAY, Node
 from fournines.layers.common import backends
@@ -23,10 +24,7 @@ _LIST = Run((*_SBCTL, "--bare", "--columns=name", "list", "Chassis"))
 
 def parse_chassis(reply: JsonValue) -> frozenset[str]:
     """The names of all chassis."""
-    text = reply.get("stdout") if isinstance(reply, dict) else None
-    if not isinstance(text, str):
-        raise Unreadable("not the output of ovn-sbctl")
-    return frozenset(text.split())
+    return frozenset(replies.words(reply))
 
 
 def forget(site: Site, departure: Departure) -> Work:

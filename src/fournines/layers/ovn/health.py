@@ -7,6 +7,7 @@ from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Invariant, Members, Singleton
 from fournines.blueprint.predicate import (
     Agree,
@@ -55,16 +56,9 @@ class RaftStatus:
     """The Raft address of each member."""
 
 
-def _stdout(reply: JsonValue) -> str:
-    text = reply.get("stdout") if isinstance(reply, dict) else None
-    if not isinstance(text, str):
-        raise Unreadable("not the output of a command")
-    return text.strip()
-
-
 def parse_raft(reply: JsonValue) -> RaftStatus:
     """The output of ``cluster/status``."""
-    text = _stdout(reply)
+    text = replies.stripped(reply)
     fields = dict(re.findall(r"^([A-Z][\w ]*): (.*)$", text, re.MULTILINE))
     addresses = tuple(sorted(re.findall(r" at ((?:tcp|ssl):[^)\s]+)", text.partition("\nServers:")[2])))
     try:
@@ -77,7 +71,7 @@ def parse_raft(reply: JsonValue) -> RaftStatus:
 
 def parse_busiest_gateway(reply: JsonValue) -> bool:
     """Whether this chassis, whose UUID comes first, hosts the most of the gateway ports that follow."""
-    own, *hosts = _stdout(reply).split() or [""]
+    own, *hosts = replies.words(reply) or ("",)
     counts = Counter(sorted(hosts))
     return bool(counts) and counts.most_common(1)[0][0] == own
 
@@ -157,14 +151,14 @@ def probes(site: Site) -> tuple[Probe, ...]:
     return (
         *(Probe(_raft(each), dict.fromkeys(members, _appctl(each.control, "cluster/status", each.schema)),
                 parse_raft) for each in DATABASES),
-        *(Probe(_file(each), dict.fromkeys(members, Run(("sh", "-c", _FILE_KIND, "sh", each.path))), _stdout)
-          for each in DATABASES),
-        Probe(NORTHD, dict.fromkeys(members, _appctl("ovn-northd", "status")), _stdout),
+        *(Probe(_file(each), dict.fromkeys(members, Run(("sh", "-c", _FILE_KIND, "sh", each.path))),
+                replies.stripped) for each in DATABASES),
+        Probe(NORTHD, dict.fromkeys(members, _appctl("ovn-northd", "status")), replies.stripped),
         Probe(SWITCH, dict.fromkeys(every_chassis, _appctl("ovs-vswitchd", "version", program="ovs-appctl")),
-              _stdout),
+              replies.stripped),
         active(SETUP, chassis.SETUP_UNIT, every_chassis),
         Probe(CONTROLLER, dict.fromkeys(every_chassis, _appctl("ovn-controller", "connection-status")),
-              _stdout),
+              replies.stripped),
         Probe(GATEWAY_PORTS, {node: gateway_ports(site.cluster, node) for node in gateways(site.cluster)},
               parse_busiest_gateway),
     )

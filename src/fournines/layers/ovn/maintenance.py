@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from fournines.blueprint import replies
 from fournines.blueprint.operation import Work
 from fournines.blueprint.predicate import All, Fact, Not
 from fournines.blueprint.requests import JsonValue, Run
-from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Gate, On, Step
 from fournines.layers.common.layer import Site
 from fournines.layers.ovn import chassis, health
@@ -16,10 +17,8 @@ _VSCTL = ("ovs-vsctl", "--timeout=20")
 _MOVED_S = 300.0
 
 
-def _words(reply: JsonValue) -> list[str]:
-    printed = reply.get("stdout") if isinstance(reply, dict) else None
-    if not isinstance(printed, str):
-        raise Unreadable("not the output of a command")
+@replies.text
+def _words(printed: str) -> list[str]:
     return printed.replace('"', "").split()
 
 

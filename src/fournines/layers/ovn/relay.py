@@ -7,12 +7,14 @@ database itself could not admit a chassis without also opening Raft and the port
 from __future__ import annotations
 
 import json
+from typing import Any
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.files import NodeFile, digest
 from fournines.blueprint.predicate import Fact, OnEvery, OnOthers
-from fournines.blueprint.requests import JsonValue, Run
-from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.requests import Run
+from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Gate, Service, restart_of
 from fournines.cluster.topology import Node
 from fournines.formats import systemd
@@ -69,13 +71,11 @@ def services(site: Site) -> tuple[Service, ...]:
                     needs=(restart_of("ovn", SOUTHBOUND.unit), restart_of("ovn", NORTHD_UNIT))),)
 
 
-def parse_connected(reply: JsonValue) -> bool:
+@replies.json_text("not the state of the relayed database")
+def parse_connected(results: Any) -> bool:
     """What the relay tells its clients about its source."""
-    try:
-        (row,) = json.loads(str(reply["stdout"]) if isinstance(reply, dict) else "")[0]["rows"]
-        return row["connected"] is True
-    except (ValueError, LookupError, TypeError):
-        raise Unreadable("not the state of the relayed database") from None
+    (row,) = results[0]["rows"]
+    return row["connected"] is True
 
 
 def probes(site: Site) -> tuple[Probe, ...]:

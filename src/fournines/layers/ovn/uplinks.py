@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Mapping
 from dataclasses import dataclass
+from typing import Any
 
+from fournines.blueprint import replies
 from fournines.blueprint.preconditions import precondition
 from fournines.blueprint.predicate import Evaluation
-from fournines.blueprint.requests import JsonValue, Run
-from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
+from fournines.blueprint.requests import Run
+from fournines.blueprint.snapshot import Probe, Snapshot
 from fournines.blueprint.steps import Step
 from fournines.cluster.topology import Cluster, Node
 from fournines.layers.ovn.chassis import BRIDGES
@@ -17,13 +18,10 @@ from fournines.layers.ovn.chassis import BRIDGES
 PROBE = "ovn.interface_of_address"
 
 
-def parse_interfaces(reply: JsonValue) -> dict[str, str]:
+@replies.json_text("not the output of ip address")
+def parse_interfaces(links: Any) -> dict[str, str]:
     """The interface of each IPv4 address."""
-    try:
-        links = json.loads(str(reply["stdout"]) if isinstance(reply, dict) else "")
-        return {each["local"]: link["ifname"] for link in links for each in link.get("addr_info", ())}
-    except (ValueError, KeyError, TypeError):
-        raise Unreadable("not the output of ip address") from None
+    return {each["local"]: link["ifname"] for link in links for each in link.get("addr_info", ())}
 
 
 @dataclass(frozen=True, slots=True)

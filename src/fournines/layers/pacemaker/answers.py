@@ -2,16 +2,18 @@
 
 from __future__ import annotations
 
-import json
 import math
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from enum import StrEnum
+from typing import Any
 
 from lxml import etree
 
+from fournines.blueprint import replies
+from fournines.blueprint.replies import Completed
 from fournines.blueprint.requests import JsonValue
 from fournines.blueprint.resources import Placed, Placements
 from fournines.blueprint.snapshot import Unreadable
@@ -134,23 +136,17 @@ class Verified:
     said: str
 
 
-def _printed(reply: JsonValue, stream: str = "stdout") -> str:
-    text = reply.get(stream) if isinstance(reply, dict) else None
-    if not isinstance(text, str):
-        raise Unreadable("no output")
-    return text
-
-
-def parse_quorum(reply: JsonValue) -> Quorum:
+@replies.command
+def parse_quorum(done: Completed) -> Quorum:
     """From ``corosync-quorumtool -s``: lines of ``Name: value``."""
-    lines = (line.partition(":") for line in _printed(reply).splitlines())
+    lines = (line.partition(":") for line in done.stdout.splitlines())
     found = {name.strip(): value.split() for name, colon, value in lines if colon}
     try:
         expected, votes, needed = (int(found[name][0])
                                    for name in ("Expected votes", "Total votes", "Quorum"))
-        return Quorum(found["Quorate"][0] == "Yes", expected, votes, needed, _vote(_printed(reply)))
+        return Quorum(found["Quorate"][0] == "Yes", expected, votes, needed, _vote(done.stdout))
     except (KeyError, IndexError, ValueError):
-        said = f"{_printed(reply)} {_printed(reply, 'stderr')}".strip().splitlines()
+        said = f"{done.stdout} {done.stderr}".strip().splitlines()
         raise Unreadable(said[-1] if said else "no answer") from None
 
 
@@ -163,32 +159,26 @@ def _vote(text: str) -> Vote:
     return Vote.WITHHELD if {"A", "NA", "V", "NV"} & set(flags) else Vote.NOT_ASKED
 
 
-def parse_device(reply: JsonValue) -> bool:
+@replies.command
+def parse_device(done: Completed) -> bool:
     """Whether the running Corosync has a quorum device configured, from ``corosync-cmapctl -g``."""
-    if isinstance(reply, dict) and reply.get("rc") == 0:
-        return True
-    said = _printed(reply, "stderr").strip()
-    if "CS_ERR_NOT_EXIST" not in said:
-        raise Unreadable(said or "no answer")
-    return False
+    if done.code != 0 and "CS_ERR_NOT_EXIST" not in done.stderr:
+        raise Unreadable(done.stderr.strip() or "no answer")
+    return done.code == 0
 
 
-def parse_arbitrator(reply: JsonValue) -> Arbitrator:
+@replies.command
+def parse_arbitrator(done: Completed) -> Arbitrator:
     """From ``corosync-qnetd-tool -s``."""
-    found = re.search(r"^Connected clients:\s*(\d+)$", _printed(reply), re.MULTILINE)
+    found = re.search(r"^Connected clients:\s*(\d+)$", done.stdout, re.MULTILINE)
     if found is None:
-        raise Unreadable((_printed(reply, "stderr") or "no answer").strip())
+        raise Unreadable((done.stderr or "no answer").strip())
     return Arbitrator(int(found[1]))
-
-
-def parse_present(reply: JsonValue) -> bool:
-    """Whether ``test``, or ``fping`` of one host, succeeded."""
-    return isinstance(reply, dict) and reply.get("rc") == 0
 
 
 def parse_seconds(reply: JsonValue) -> float:
     """Parse a duration in the CIB. Pacemaker takes a plain number as seconds."""
-    text = str(reply.get("stdout", "")).strip() if isinstance(reply, dict) else ""
+    text = replies.stripped(reply)
     found = re.fullmatch(r"(-?\d+)\s*([a-z]*)", text.lower())
     if found is None or found[2] not in _SECONDS:
         raise Unreadable(f"not a duration: {text}")
@@ -197,22 +187,17 @@ def parse_seconds(reply: JsonValue) -> float:
 
 def parse_sbd(reply: JsonValue) -> Sbd:
     """Parse the facts of a single unit."""
-    facts = next(iter(reply.values()), None) if isinstance(reply, dict) else None
-    if not isinstance(facts, dict):
-        raise Unreadable("no unit")
-    return Sbd(facts.get("enabled") == "enabled", facts.get("active") == "active")
+    unit = replies.unit(reply)
+    return Sbd(unit.enabled == "enabled", unit.active == "active")
 
 
-def parse_digest(reply: JsonValue) -> str:
-    """The SHA-256 of a single file, or empty if it is missing."""
-    facts = next(iter(reply.values()), None) if isinstance(reply, dict) else None
-    return str(facts["sha256"]) if isinstance(facts, dict) else ""
+parse_digest = replies.digest   # for arbitrator.py
 
 
 def parse_links(reply: JsonValue) -> Links:
     """From ``corosync-cfgtool -n``: a ``nodeid:`` line for each other node, then its ``LINK:`` lines."""
     node, connected, broken = "", 0, []
-    for line in _printed(reply).splitlines():
+    for line in replies.stdout(reply).splitlines():
         words = line.split()
         if words[:1] == ["nodeid:"] and len(words) >= 3:
             node = words[1]
@@ -229,7 +214,7 @@ def parse_links(reply: JsonValue) -> Links:
 
 def _monitor(reply: JsonValue) -> etree._Element:
     try:
-        root = etree.fromstring(_printed(reply).encode(), etree.XMLParser(resolve_entities=False))
+        root = etree.fromstring(replies.stdout(reply).encode(), etree.XMLParser(resolve_entities=False))
     except etree.XMLSyntaxError:
         raise Unreadable("the output of crm_mon is not XML") from None
     status = root.find("status")
@@ -325,17 +310,9 @@ def _placed(root: etree._Element) -> Iterator[Placed]:
                          each.get("role") or "", _true(each, "failed"))
 
 
-def _json(reply: JsonValue) -> dict[str, object]:
-    found = json.loads(_printed(reply))
-    if not isinstance(found, dict):
-        raise Unreadable("the output is not a JSON object")
-    return found
-
-
-def parse_difference(reply: JsonValue) -> Difference:
+@replies.json_text("unexpected output of cib_load.py")
+def parse_difference(found: Any) -> Difference:
     """From ``cib_load.py compare``."""
-    found = _json(reply)
-
     def lines(name: str) -> tuple[str, ...]:
         listed = found.get(name)
         return tuple(map(str, listed)) if isinstance(listed, list) else ()
@@ -343,15 +320,16 @@ def parse_difference(reply: JsonValue) -> Difference:
     return Difference(lines("early"), lines("whole"), lines("preview"), str(found.get("digest", "")))
 
 
-def parse_self_tests(reply: JsonValue) -> SelfTests:
+@replies.json_text("unexpected output of fence_test.py")
+def parse_self_tests(report: Any) -> SelfTests:
     """From ``fence_test.py report``."""
-    found = {name: each for name, each in _json(reply).items() if isinstance(each, dict)}
+    found = {name: each for name, each in report.items() if isinstance(each, dict)}
     return SelfTests({name: str(each.get("digest")) for name, each in found.items()},
                      {name: float(each.get("at_s", 0.0)) for name, each in found.items()})
 
 
-def parse_verified(reply: JsonValue) -> Verified:
+@replies.command
+def parse_verified(done: Completed) -> Verified:
     """From ``crm_verify --live-check``."""
-    said = _printed(reply, "stderr").strip()
-    rc = reply.get("rc") if isinstance(reply, dict) else None
-    return Verified(rc == 0 and not said, said or "nothing")
+    said = done.stderr.strip()
+    return Verified(done.code == 0 and not said, said or "nothing")

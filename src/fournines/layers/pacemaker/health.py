@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
+from fournines.blueprint import replies
 from fournines.blueprint.constraints import primitives_of, together
 from fournines.blueprint.contribution import Invariant, Members, SelfTest, Singleton
 from fournines.blueprint.predicate import (
@@ -57,11 +58,11 @@ def probes(site: Site, desired: str) -> tuple[Probe, ...]:
                                                timeout_s=_PROBE_S)), answers.parse_quorum),
         Probe(DEVICE, dict.fromkeys(names, Run(("corosync-cmapctl", "-g", "quorum.device.model"), check=False,
                                                timeout_s=_PROBE_S)), answers.parse_device),
-        Probe(COROSYNC_CONF, dict.fromkeys(names, FileFacts((artifacts.COROSYNC,))), answers.parse_digest),
+        Probe(COROSYNC_CONF, dict.fromkeys(names, FileFacts((artifacts.COROSYNC,))), replies.digest),
         Probe(LINKS, dict.fromkeys(names, Run(("corosync-cfgtool", "-n"), timeout_s=_PROBE_S)),
               answers.parse_links),
         Probe(answers.CIB_ON_DISK, dict.fromkeys(names, Run(("test", "-e", artifacts.ON_DISK), check=False)),
-              answers.parse_present),
+              replies.succeeded),
         Probe(PACEMAKER, dict.fromkeys(names, monitor), answers.parse_pacemaker),
         Probe(RESOURCES, dict.fromkeys(names, monitor), answers.parse_placements),
         Probe(CONFIGURATION, dict.fromkeys(names, compare), answers.parse_difference),

@@ -11,6 +11,7 @@ import hashlib
 import re
 from dataclasses import dataclass
 
+from fournines.blueprint import replies
 from fournines.blueprint.predicate import All, Evaluation, Fact, Not, Predicate, Surely, Test
 from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
@@ -58,7 +59,7 @@ def _rest(text: str) -> str:
 
 def parse_nodelist(reply: JsonValue) -> Nodelist:
     """From the keys of ``corosync-cmapctl``, followed by corosync.conf."""
-    printed, found, text = str(reply.get("stdout") if isinstance(reply, dict) else "").partition("---\n")
+    printed, found, text = replies.stdout(reply).partition("---\n")
     keys = dict(_KEY.findall(printed))
     entries = [key.removesuffix("nodeid") for key in keys
                if re.fullmatch(r"nodelist\.node\.\d+\.nodeid", key)]
@@ -72,15 +73,11 @@ def parse_nodelist(reply: JsonValue) -> Nodelist:
         keys.get(_HOST, ""), _rest(text))
 
 
-def _parse_names(reply: JsonValue) -> tuple[str, ...]:
-    return tuple(str(reply.get("stdout") if isinstance(reply, dict) else "").split())
-
-
 def probes(site: Site) -> tuple[Probe, ...]:
     """Both have no value where Corosync or Pacemaker does not run."""
     read = Run(("sh", "-c", _READ, "sh", artifacts.COROSYNC), check=False)
     return (Probe(RUNNING, dict.fromkeys(site.controllers, read), parse_nodelist),
-            Probe(STALE, dict.fromkeys(site.controllers, _with_ids(site, _STALE)), _parse_names))
+            Probe(STALE, dict.fromkeys(site.controllers, _with_ids(site, _STALE)), replies.words))
 
 
 def _with_ids(site: Site, script: str) -> Run:

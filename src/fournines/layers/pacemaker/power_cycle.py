@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from fournines.blueprint import replies
 from fournines.blueprint.requests import Failed, Reply, Run, Unit
 from fournines.cluster.fencing_speed import NO_POWER_SWITCH
 from fournines.cluster.wording import proposal
@@ -93,7 +94,7 @@ def failure(reply: Reply) -> str:
     """Why an agent failed, or empty."""
     if isinstance(reply, Failed):
         return reply.reason
-    said = reply if isinstance(reply, dict) else {}
-    if said.get("rc") == 0:
+    done = replies.completed(reply)
+    if done.code == 0:
         return ""
-    return reason(str(said.get("stderr", "")), str(said.get("stdout", ""))) or f"exit code {said.get('rc')}"
+    return reason(done.stderr, done.stdout) or f"exit code {done.code}"

@@ -8,6 +8,7 @@ Explained 2.1, Rules.
 
 from __future__ import annotations
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.predicate import Fact, OnEvery
 from fournines.blueprint.requests import Run
@@ -16,7 +17,7 @@ from fournines.blueprint.snapshot import Probe
 from fournines.cluster.topology import Cluster
 from fournines.findings import Severity
 from fournines.layers.common.layer import Site
-from fournines.layers.pacemaker import answers, arbitrator
+from fournines.layers.pacemaker import arbitrator
 
 AGENT = "reach"
 CLONE, PRIMITIVE, REACHED = "cl_reach", "p_reach", "reached-members"
@@ -59,7 +60,7 @@ def probes(site: Site) -> tuple[Probe, ...]:
     if gateway is None or not measured(site):
         return ()
     ask = Run(("fping", "--alive", "--retry=2", str(gateway)), check=False, timeout_s=15.0)
-    return (Probe(GATEWAY, dict.fromkeys(site.controllers, ask), answers.parse_present),)
+    return (Probe(GATEWAY, dict.fromkeys(site.controllers, ask), replies.succeeded),)
 
 
 def invariants(site: Site, forget: str) -> tuple[Invariant, ...]:

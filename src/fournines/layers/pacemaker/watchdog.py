@@ -6,6 +6,7 @@ majority. Sources: sbd(8); Pacemaker Explained 2.1, fencing.
 
 from __future__ import annotations
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.predicate import All, Either, Fact, OnEvery, Predicate, Test
@@ -151,10 +152,10 @@ def probes(site: Site) -> tuple[Probe, ...]:
     found = entry(site.cluster)
     if found is None:
         end = Run(("sh", "-c", "! grep -qsx 1 /sys/class/watchdog/*/nowayout"), check=False)
-        return (held, Probe(MAY_END, dict.fromkeys(site.controllers, end), answers.parse_present))
+        return (held, Probe(MAY_END, dict.fromkeys(site.controllers, end), replies.succeeded))
     exists = Run(("test", "-c", _device(found)), check=False)
     wait = Run(("sh", "-c", _QUERY, CIB_FILE, *_PROPERTY))
-    return (Probe(WATCHDOG_DEVICE, dict.fromkeys(site.controllers, exists), answers.parse_present), held,
+    return (Probe(WATCHDOG_DEVICE, dict.fromkeys(site.controllers, exists), replies.succeeded), held,
             Probe(WATCHDOG_WAIT, dict.fromkeys(site.controllers, wait), answers.parse_seconds))
 
 

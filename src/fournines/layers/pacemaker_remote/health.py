@@ -9,12 +9,13 @@ from datetime import UTC, datetime
 from functools import partial
 from typing import Any, TypeVar
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Invariant, Members
 from fournines.blueprint.drained import UnlessDrained
 from fournines.blueprint.predicate import All, Evaluation, Fact, OnEvery
 from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.resources import Runs
-from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
+from fournines.blueprint.snapshot import Probe, Snapshot
 from fournines.blueprint.unit_active import active
 from fournines.layers.common.layer import Site
 from fournines.layers.common.remote_nodes import MAY_START_NOVA, PERMITTED, REACH, RECORDED, STATES, OfCompute
@@ -63,15 +64,9 @@ class Record:
 
 
 def _parse(row: Callable[..., Row], reply: JsonValue) -> dict[str, Row]:
-    try:
-        table = json.loads(str(reply["stdout"]) if isinstance(reply, dict) else "")
+    with replies.or_unreadable("not a table of computes"):
+        table = json.loads(replies.stdout(reply))
         return {name: row(**fields) for name, fields in sorted(table.items())}
-    except (ValueError, KeyError, TypeError, AttributeError) as problem:
-        raise Unreadable(f"not a table of computes: {problem}") from None
-
-
-def _succeeded(reply: JsonValue) -> bool:
-    return isinstance(reply, dict) and reply.get("rc") == 0
 
 
 def names(site: Site) -> tuple[str, ...]:
@@ -85,7 +80,7 @@ def probes(site: Site) -> tuple[Probe, ...]:
                   partial(_parse, Remote)),
             Probe(RECORDED, dict.fromkeys(site.controllers, Run((RECORDS, "facts"), timeout_s=60.0)),
                   partial(_parse, Record), costly=True),
-            Probe(PERMITTED, dict.fromkeys(names(site), Run(MAY_START_NOVA, check=False)), _succeeded),
+            Probe(PERMITTED, dict.fromkeys(names(site), Run(MAY_START_NOVA, check=False)), replies.succeeded),
             active(RUNS, artifacts.UNIT, names(site)))
 
 

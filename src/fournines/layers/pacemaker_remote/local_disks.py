@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.operation import Work, wait_for
 from fournines.blueprint.preconditions import first_entry, no_entry
@@ -29,7 +30,7 @@ def _are_local(site: Site) -> bool:
 
 
 def _parse_count(reply: JsonValue) -> int:
-    printed = str(reply.get("stdout", "")).strip() if isinstance(reply, dict) else ""
+    printed = replies.stripped(reply)
     if not printed.isdigit():
         raise Unreadable("not a number of evacuations")
     return int(printed)

@@ -5,10 +5,11 @@ A reinstalled broker must be forgotten too. The others would refuse it, because 
 
 from __future__ import annotations
 
-import json
 import shlex
 from dataclasses import dataclass, replace
+from typing import Any
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.node_names import name_list
 from fournines.blueprint.operation import Work
@@ -43,15 +44,13 @@ class Placement:
         return frozenset(node for nodes, _ in self.replicated for node in nodes)
 
 
-def parse_placement(reply: JsonValue) -> Placement:
+@replies.json_text("not a list of queues")
+def parse_placement(said: Any) -> Placement:
     """Parse the output of ``placement.erl``."""
-    try:
-        said = json.loads(str(reply["stdout"]) if isinstance(reply, dict) else "")
-        return Placement(*(tuple((frozenset(name.removeprefix("rabbit@") for name in row["nodes"]),
-                                  str(row["queue"])) for row in said[kind])
-                           for kind in ("replicated", "unreplicated")))
-    except (ValueError, KeyError, TypeError) as problem:
-        raise Unreadable(f"not a list of queues: {problem}") from None
+    def placed(row: Any) -> tuple[frozenset[str], str]:
+        return frozenset(name.removeprefix("rabbit@") for name in row["nodes"]), str(row["queue"])
+
+    return Placement(tuple(map(placed, said["replicated"])), tuple(map(placed, said["unreplicated"])))
 
 
 @dataclass(frozen=True, slots=True)
@@ -138,7 +137,7 @@ def delete_compute_queues(site: Site, departure: Departure) -> Work:
 
 
 def _parse_queues(reply: JsonValue) -> tuple[str, ...]:
-    lines = str(reply["stdout"]).split() if isinstance(reply, dict) else []
-    if lines[-1:] != [_END_OF_LIST]:
+    names = replies.words(reply)
+    if names[-1:] != (_END_OF_LIST,):
         raise Unreadable("not a list of queues")
-    return tuple(lines[:-1])
+    return names[:-1]

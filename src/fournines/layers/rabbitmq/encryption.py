@@ -8,10 +8,11 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Contribution, Invariant
 from fournines.blueprint.preconditions import precondition
 from fournines.blueprint.predicate import Either, Fact, OnAny, OnEvery
-from fournines.blueprint.requests import JsonValue, Run
+from fournines.blueprint.requests import Run
 from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Gate, JointRestart, Service, restart_of
 from fournines.blueprint.unit_active import active
@@ -75,10 +76,6 @@ def _with_check(part: Contribution, site: Site) -> Contribution:
         why="a broker that does not come back would prolong the outage",
         refusal="bring every broker back first (rabbitmqctl cluster_status), then apply again")
     return replace(part, steps=(*part.steps, check), probes=(
-        *part.probes, Probe(_CONFIGURED, dict.fromkeys(names, configured), _found),
+        *part.probes, Probe(_CONFIGURED, dict.fromkeys(names, configured), replies.succeeded),
         Probe(_PLAIN_BROKER, {node.name: health.asking(str(node.replication))
                               for node in site.cluster.controllers}, health.parse_broker)))
-
-
-def _found(reply: JsonValue) -> bool:
-    return isinstance(reply, dict) and reply.get("rc") == 0

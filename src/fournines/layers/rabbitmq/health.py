@@ -6,10 +6,11 @@ and status can run it.
 
 from __future__ import annotations
 
-import json
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from typing import Any
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Invariant, Members
 from fournines.blueprint.predicate import (
     All,
@@ -25,9 +26,9 @@ from fournines.blueprint.predicate import (
     Test,
     unless_false,
 )
-from fournines.blueprint.requests import JsonValue, Run, TcpConnect
+from fournines.blueprint.requests import Run, TcpConnect
 from fournines.blueprint.scripts import source
-from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
+from fournines.blueprint.snapshot import Probe, Snapshot
 from fournines.blueprint.unit_active import active
 from fournines.layers.common.layer import Site
 from fournines.layers.rabbitmq.artifacts import (
@@ -74,21 +75,17 @@ class Broker:
     """A digest of the password hash of each user that has permissions."""
 
 
-def parse_broker(reply: JsonValue) -> Broker:
-    """Parse the output of ``status.erl``. Raises Unreadable for anything else."""
-    text = reply.get("stdout") if isinstance(reply, dict) else None
-    try:
-        said = json.loads(text if isinstance(text, str) else "")
-        if said["state"] != "ready":
-            return Broker(str(said["state"]))
-        return Broker(
-            "ready", str(said["cluster"]), members=_nodes(said["members"]), running=_nodes(said["running"]),
-            partitions=_nodes(said["partitions"]), alarms=_texts(said["alarms"]),
-            quorum_queues=int(said["quorum_queues"]), leads=int(said["leads"]),
-            incomplete=_texts(said["incomplete"]), silent=_texts(said["silent"]), guest=bool(said["guest"]),
-            accounts=dict(said.get("accounts", {})))
-    except (ValueError, KeyError, TypeError) as problem:
-        raise Unreadable(f"not the status of a broker: {problem}") from None
+@replies.json_text("not the status of a broker")
+def parse_broker(said: Any) -> Broker:
+    """Parse the output of ``status.erl``."""
+    if said["state"] != "ready":
+        return Broker(str(said["state"]))
+    return Broker(
+        "ready", str(said["cluster"]), members=_nodes(said["members"]), running=_nodes(said["running"]),
+        partitions=_nodes(said["partitions"]), alarms=_texts(said["alarms"]),
+        quorum_queues=int(said["quorum_queues"]), leads=int(said["leads"]),
+        incomplete=_texts(said["incomplete"]), silent=_texts(said["silent"]), guest=bool(said["guest"]),
+        accounts=dict(said.get("accounts", {})))
 
 
 def _nodes(names: list[str]) -> tuple[str, ...]:
@@ -97,13 +94,6 @@ def _nodes(names: list[str]) -> tuple[str, ...]:
 
 def _texts(items: list[str]) -> tuple[str, ...]:
     return tuple(sorted(str(item) for item in items))
-
-
-def parse_port_mapper(reply: JsonValue) -> bool:
-    """Whether epmd accepts connections."""
-    if not isinstance(reply, dict) or not isinstance(reply.get("open"), bool):
-        raise Unreadable("not the outcome of a connection")
-    return reply["open"] is True
 
 
 def asking(address: str) -> Run:
@@ -127,7 +117,7 @@ def probes(site: Site) -> tuple[Probe, ...]:
         Probe(BROKER, {node.name: asking(query_address(site.cluster, node))
                        for node in site.cluster.controllers}, parse_broker),
         Probe(PORT_MAPPER, {name: TcpConnect(address, EPMD_PORT) for name, address in addresses.items()},
-              parse_port_mapper),
+              replies.is_open),
         active(WATCHDOG, WATCHDOG_UNIT, addresses),
     )
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.operation import Work
 from fournines.blueprint.predicate import All, Either, Fact, Not, OnAny, Surely
@@ -35,14 +36,11 @@ def _is_clustered(site: Site, node: str) -> bool:
 
 
 def _probes(site: Site, node: str) -> tuple[Probe, ...]:
-    def has_drop_in(reply: JsonValue) -> bool:
-        return isinstance(reply, dict) and reply.get(DROP_IN) is not None
-
     def says_true(reply: JsonValue) -> bool:
-        return isinstance(reply, dict) and str(reply.get("stdout")).strip() == "true"
+        return replies.stripped(reply) == "true"
 
     asking = health.asking(artifacts.query_address(site.cluster, site.cluster.node(node)))
-    return (Probe(DRAINS_AT_START, {node: FileFacts((DROP_IN,))}, has_drop_in),
+    return (Probe(DRAINS_AT_START, {node: FileFacts((DROP_IN,))}, replies.any_exists),
             Probe(IN_MAINTENANCE, {node: replace(asking, stdin=_QUESTION)}, says_true),
             active(STARTED, artifacts.BROKER_UNIT, (node,)))
 

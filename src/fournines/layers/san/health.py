@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-import json
 from dataclasses import dataclass
+from typing import Any
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Invariant, Singleton
 from fournines.blueprint.predicate import Agree, All, Either, Fact, OnEvery, OnExactly, Predicate, Test
-from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
-from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.requests import NODE_PYTHON, Run
+from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.volumes import DISKS as DISKS
 from fournines.blueprint.volumes import SharedVolume
 from fournines.layers.san.artifacts import SCRIPT
@@ -40,17 +41,13 @@ class Seen:
         return bool(self.uuid) and self.uuid == self.recorded
 
 
-def parse_disks(reply: JsonValue) -> dict[str, Seen]:
+@replies.json_text("unexpected output of shared_disk.py")
+def parse_disks(disks: Any) -> dict[str, Seen]:
     """From ``shared_disk.py facts``. An earlier version of the script reports only the first four fields."""
-    printed = reply.get("stdout") if isinstance(reply, dict) else None
-    try:
-        return {str(name): Seen(str(said["holds"]), str(said["filesystem"]), str(said["uuid"]),
-                                bool(said["mounted"]), str(said.get("recorded", "")),
-                                str(said.get("expected", "")), bool(said.get("made_here")),
-                                tuple(map(str, said.get("same_as", ()))))
-                for name, said in json.loads(str(printed)).items()}
-    except (ValueError, KeyError, TypeError, AttributeError) as error:
-        raise Unreadable(f"unexpected output of shared_disk.py: {error}") from None
+    return {name: Seen(str(said["holds"]), str(said["filesystem"]), str(said["uuid"]), bool(said["mounted"]),
+                       str(said.get("recorded", "")), str(said.get("expected", "")),
+                       bool(said.get("made_here")), tuple(map(str, said.get("same_as", ()))))
+            for name, said in disks.items()}
 
 
 def probes(nodes: tuple[str, ...]) -> tuple[Probe, ...]:

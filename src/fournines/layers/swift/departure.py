@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from functools import partial
 
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.node_names import name_list
@@ -23,7 +22,7 @@ SHARE, LEFT = "swift.share", "swift.handoffs of removed nodes"
 class Share:
     """What the rings have on some nodes."""
 
-    nodes: list[str]
+    nodes: tuple[str, ...]
     """Those of them that have a device in the rings."""
     replicas: int
     """The most replicas of one partition."""
@@ -38,7 +37,7 @@ def prepare(site: Site, departure: Departure) -> Work:
     running = tuple(name for name in leaving if name in departure.running)
     share = Run((*site.release.python, artifacts.RINGS_SCRIPT, "share", *leaving), timeout_s=300.0)
     return Work(
-        probes=(Probe(SHARE, dict.fromkeys(controllers, share), partial(health.parse_report, Share)),
+        probes=(Probe(SHARE, dict.fromkeys(controllers, share), health.report(Share)),
                 health.handoffs_probe(LEFT, running, site.release.python)),
         requires=(
             Invariant(f"every Swift partition keeps two replicas without {name_list(leaving)}",

@@ -3,23 +3,19 @@
 from __future__ import annotations
 
 import hashlib
-import json
 from dataclasses import dataclass
-from functools import partial
-from typing import TypeVar
 
+from fournines.blueprint import replies
 from fournines.blueprint.boot_disabled import BootDisabled
 from fournines.blueprint.contribution import Invariant, Members
 from fournines.blueprint.predicate import Agree, All, Evaluation, Fact, OnEvery, Predicate, Test
 from fournines.blueprint.requests import NODE_PYTHON, HttpGet, JsonValue, Run, TcpConnect, UnitFacts
-from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
+from fournines.blueprint.snapshot import Probe, Snapshot
 from fournines.cluster.topology import Node
 from fournines.findings import Severity
 from fournines.layers.common.layer import Site
 from fournines.layers.swift import artifacts
 from fournines.layers.swift.topology import RSYNC_PORT, SERVER_PORTS, Topology, names
-
-Report = TypeVar("Report")
 
 RINGS, DEVICES, HANDOFFS = "swift.rings", "swift.devices", "swift.handoffs"
 DAEMONS, RSYNC, OWNER = "swift.daemons", "swift.rsync", "swift.owner"
@@ -76,30 +72,14 @@ class Handoffs:
     partitions: int
 
 
-def _stdout(reply: JsonValue) -> str:
-    return str(reply.get("stdout", "")).strip() if isinstance(reply, dict) else ""
-
-
-def parse_report(kind: type[Report], reply: JsonValue) -> Report:
-    """The JSON object that a node script printed."""
-    try:
-        return kind(**json.loads(_stdout(reply)))
-    except (ValueError, TypeError) as problem:
-        raise Unreadable(f"not a report on Swift's {kind.__name__.lower()}: {problem}") from None
+def report(kind: type) -> replies.Parser[object]:
+    """A parser of the JSON object that a node script prints."""
+    return replies.record(kind, f"not a report on Swift's {kind.__name__.lower()}")
 
 
 def parse_daemons(reply: JsonValue) -> tuple[str, ...]:
     """The active units in a ``UnitFacts`` reply."""
-    if not isinstance(reply, dict):
-        raise Unreadable("not a table of units")
-    return tuple(unit for unit, facts in reply.items()
-                 if isinstance(facts, dict) and facts.get("active") == "active")
-
-
-def _field(name: str, reply: JsonValue) -> JsonValue:
-    if not isinstance(reply, dict) or name not in reply:
-        raise Unreadable(f"the reply has no {name}")
-    return reply[name]
+    return tuple(name for name, unit in replies.units(reply).items() if unit.active == "active")
 
 
 def device_arguments(site: Site, swift: Topology, node: Node) -> tuple[str, ...]:
@@ -110,7 +90,7 @@ def device_arguments(site: Site, swift: Topology, node: Node) -> tuple[str, ...]
 
 def owner_probe(nodes: tuple[str, ...], root: str = "") -> Probe:
     """Whose rings a node has, in words."""
-    return Probe(OWNER, dict.fromkeys(nodes, Run(("sh", "-c", _OWNER, "sh", root))), _stdout)
+    return Probe(OWNER, dict.fromkeys(nodes, Run(("sh", "-c", _OWNER, "sh", root))), replies.stripped)
 
 
 def no_other_cluster(site: Site) -> Predicate:
@@ -129,7 +109,7 @@ def unused_units(swift: Topology) -> BootDisabled:
 def handoffs_probe(name: str, nodes: tuple[str, ...], python: tuple[str, ...] = NODE_PYTHON) -> Probe:
     """It lists every partition, so drills skip it while they measure."""
     return Probe(name, {node: Run((*python, artifacts.RINGS_SCRIPT, "handoffs", node), timeout_s=60.0)
-                        for node in nodes}, partial(parse_report, Handoffs), costly=True)
+                        for node in nodes}, report(Handoffs), costly=True)
 
 
 def probes(site: Site, swift: Topology) -> tuple[Probe, ...]:
@@ -138,16 +118,16 @@ def probes(site: Site, swift: Topology) -> tuple[Probe, ...]:
     return (
         owner_probe(names(swift.nodes)),
         Probe(RINGS, dict.fromkeys(names(swift.nodes), Run((*python, artifacts.RINGS_SCRIPT, "status"))),
-              partial(parse_report, Rings)),
+              report(Rings)),
         handoffs_probe(HANDOFFS, names(swift.storage), python),
         Probe(DEVICES, {node.name: Run((*NODE_PYTHON, artifacts.DEVICES_SCRIPT, "status",
                                         *device_arguments(site, swift, node)), timeout_s=60.0)
-                        for node in swift.storage}, partial(parse_report, Devices)),
+                        for node in swift.storage}, report(Devices)),
         Probe(RSYNC, {node.name: TcpConnect(str(node.management), RSYNC_PORT, 5.0) for node in swift.nodes},
-              partial(_field, "open")),
+              replies.is_open),
         Probe(DAEMONS, dict.fromkeys(names(swift.storage), UnitFacts(_DAEMON_UNITS)), parse_daemons),
         *(Probe(f"swift.{kind}", {node.name: HttpGet(f"http://{node.management}:{port}/healthcheck", 5.0)
-                                  for node in swift.storage}, partial(_field, "status"))
+                                  for node in swift.storage}, replies.http_status)
           for kind, port in SERVER_PORTS.items()),
         unused_units(swift).asked())
 

@@ -2,18 +2,19 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from typing import Any
 
+from fournines.blueprint import replies
 from fournines.blueprint.boot_disabled import BootDisabled, on_one_node
 from fournines.blueprint.contribution import Invariant, Members, Singleton
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.predicate import Answers, Either, Fact, Not, OnAny, OnEvery
-from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
+from fournines.blueprint.requests import NODE_PYTHON, Run
 from fournines.blueprint.resources import Runs
 from fournines.blueprint.running_config import RunningConfig
-from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.unit_active import active
 from fournines.blueprint.volumes import Volume
 from fournines.distros import Layout
@@ -41,14 +42,10 @@ class Data:
     """Local databases under the mount point. Empty while the volume is mounted."""
 
 
-def parse_data(reply: JsonValue) -> Data:
+@replies.json_text("unexpected output of mysql_data.py")
+def parse_data(said: Any) -> Data:
     """From ``mysql_data.py facts``."""
-    printed = reply.get("stdout") if isinstance(reply, dict) else None
-    try:
-        said = json.loads(str(printed))
-        return Data(bool(said["made"]), tuple(map(str, said["own"])))
-    except (ValueError, KeyError, TypeError) as error:
-        raise Unreadable(f"unexpected output of mysql_data.py: {error}") from None
+    return Data(bool(said["made"]), tuple(map(str, said["own"])))
 
 
 def left(nodes: tuple[str, ...]) -> BootDisabled:

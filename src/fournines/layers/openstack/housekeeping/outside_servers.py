@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterator
 from dataclasses import dataclass
+from typing import Any
 from urllib.parse import urlsplit
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Contribution, Invariant
 from fournines.blueprint.predicate import Evaluation, OnEvery
-from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
+from fournines.blueprint.requests import NODE_PYTHON, Run
 from fournines.blueprint.scripts import source
-from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
+from fournines.blueprint.snapshot import Probe, Snapshot
 from fournines.cluster.topology import Cluster
 from fournines.findings import Severity
 from fournines.layers.common.layer import Site
@@ -41,12 +42,10 @@ class Replies:
         return f"{self.title} replies"
 
 
-def parse_problems(reply: JsonValue) -> dict[str, str]:
+@replies.json_text("not the output of outside_servers.py")
+def parse_problems(problems: Any) -> dict[str, str]:
     """By URL."""
-    try:
-        return dict(json.loads(str(reply.get("stdout")) if isinstance(reply, dict) else ""))
-    except (ValueError, TypeError):
-        raise Unreadable("not the output of outside_servers.py") from None
+    return dict(problems)
 
 
 def _servers(cluster: Cluster) -> Iterator[Replies]:

@@ -6,17 +6,17 @@ Only the site knows how long its billing needs the rows, so there is no default 
 
 from __future__ import annotations
 
-import base64
 import re
 from dataclasses import dataclass
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Contribution, Invariant
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.preconditions import precondition
 from fournines.blueprint.predicate import Fact, OnEvery, Test
-from fournines.blueprint.requests import JsonValue, ReadFile, RemoveFile, Run
+from fournines.blueprint.requests import ReadFile, RemoveFile, Run
 from fournines.blueprint.scripts import script
-from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Gate, On, Service, Step, restart_of
 from fournines.blueprint.unit_active import active
 from fournines.findings import Severity
@@ -62,18 +62,12 @@ def _timer(turn: int) -> NodeFile:
         "Install": {"WantedBy": "timers.target"}})).encode())
 
 
-def parse_result(reply: JsonValue) -> str:
-    """systemd's word for how the last run ended. It is ``success`` before the first."""
-    if not isinstance(reply, dict):
-        raise Unreadable("not the output of a command")
-    return str(reply.get("stdout", "")).strip()
-
-
-def parse_own_period(reply: JsonValue) -> OwnPeriod:
+@replies.file
+def parse_own_period(content: bytes | None) -> OwnPeriod:
     """As in systemd, the last assignment counts."""
-    if not isinstance(reply, dict):
+    if content is None:
         return OwnPeriod(False, 0)
-    found = re.findall(rb"""(?m)^\s*KEEP_DAYS\s*=\s*["']?([0-9]+)""", base64.b64decode(str(reply["content"])))
+    found = re.findall(rb"""(?m)^\s*KEEP_DAYS\s*=\s*["']?([0-9]+)""", content)
     return OwnPeriod(True, int(found[-1]) if found else 0)
 
 
@@ -106,7 +100,7 @@ def contribute(site: Site) -> Contribution:
         services=(Service(TIMER, nodes, (units.path(TIMER), units.path(UNIT)), Gate(Fact(TIMER_ACTIVE), 30.0),
                           needs=procedures.before_start(cluster)),),
         checks=takeover.checks, steps=takeover.steps,
-        probes=(Probe(RESULT, dict.fromkeys(nodes, result), parse_result),
+        probes=(Probe(RESULT, dict.fromkeys(nodes, result), replies.stripped),
                 Probe(OWN_PERIOD, dict.fromkeys(nodes, ReadFile(OWN_FILE)), parse_own_period),
                 active(TIMER_ACTIVE, TIMER, nodes)),
         invariants=(

@@ -9,9 +9,11 @@ from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Invariant, StuckResource
 from fournines.blueprint.predicate import Evaluation, FirstKnown
-from fournines.blueprint.requests import JsonValue, Run
+from fournines.blueprint.replies import Completed
+from fournines.blueprint.requests import Run
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
 from fournines.cluster.topology import Cluster
 from fournines.findings import Severity
@@ -96,19 +98,18 @@ def probe(site: Site, older_than_s: float | None = None, ids: Collection[str] = 
                  costly=True)
 
 
-def parse(reply: JsonValue) -> WorkFacts:
+@replies.command
+def parse(done: Completed) -> WorkFacts:
     """A service whose schema does not exist yet has no work."""
-    output, errors = (str(reply.get(name, "")) if isinstance(reply, dict) else ""
-                      for name in ("stdout", "stderr"))
-    failures = [line for line, code in re.findall(r"(?m)^(ERROR (\d+).*)", errors)
+    failures = [line for line, code in re.findall(r"(?m)^(ERROR (\d+).*)", done.stderr)
                 if code not in _NOT_MIGRATED]
-    if failures or _END not in output:
+    if failures or _END not in done.stdout:
         raise Unreadable(failures[0] if failures else "the database has no records of Keystone")
     stuck: list[StuckResource] = []
     running: dict[tuple[str, str], dict[str, int]] = {}
     disabled: dict[tuple[str, str], str] = {}
     damaged: list[str] = []
-    for line in output.splitlines():
+    for line in done.stdout.splitlines():
         try:
             row: list[Any] = ["" if field is None else field for field in json.loads(line)]
         except ValueError:

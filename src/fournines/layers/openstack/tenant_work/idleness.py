@@ -9,14 +9,16 @@ import json
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass
 
-from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
+from fournines.blueprint import replies
+from fournines.blueprint.requests import NODE_PYTHON, Run
 from fournines.blueprint.scripts import source
-from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
+from fournines.blueprint.snapshot import Probe, Snapshot
 from fournines.cluster.topology import COMPUTE
 from fournines.layers.common.layer import Site
 from fournines.layers.openstack.services.nova.work import COMPUTE_UNIT
 from fournines.layers.openstack.tenant_work.description import Daemon
 
+stdout = replies.stdout   # for operations/repair.py
 JOBS, QUEUES = "api.daemon_jobs", "api.rpc_queues"
 _ASK_S = 600.0
 # Only the queues that are not empty, because a reply has at most 64 KiB. One without a leader has no count.
@@ -50,13 +52,6 @@ class Suspects:
         return host.partition(".")[0] == self.addressed.partition(".")[0]
 
 
-def stdout(reply: JsonValue) -> str:
-    """Of a command."""
-    if not isinstance(reply, dict):
-        raise Unreadable("not the result of a command")
-    return str(reply["stdout"])
-
-
 def jobs_probe(site: Site, suspects: Iterable[Suspects]) -> Probe:
     """Its value is the output of ``daemon_jobs.py``."""
     units: dict[str, set[str]] = {}
@@ -67,13 +62,13 @@ def jobs_probe(site: Site, suspects: Iterable[Suspects]) -> Probe:
     program = source("openstack", "daemon_jobs.py")
     requests = {node: Run((*NODE_PYTHON, "-", *sorted(names)), stdin=program, timeout_s=_ASK_S)
                 for node, names in units.items()}
-    return Probe(JOBS, requests, lambda reply: json.loads(stdout(reply)))
+    return Probe(JOBS, requests, replies.text(json.loads))
 
 
 def queues_probe(site: Site) -> Probe:
     """Its value is the names of the queues in which something waits."""
     request = Run(("bash", "-o", "pipefail", "-c", _LIST_QUEUES), timeout_s=120.0)
-    return Probe(QUEUES, dict.fromkeys(site.controllers, request), lambda reply: tuple(stdout(reply).split()))
+    return Probe(QUEUES, dict.fromkeys(site.controllers, request), replies.words)
 
 
 def doubt(site: Site, suspects: Suspects, unchanged_s: int, snapshots: Collection[Snapshot]) -> str:

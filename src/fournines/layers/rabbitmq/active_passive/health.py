@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
+from fournines.blueprint import replies
 from fournines.blueprint.boot_disabled import BootDisabled, on_one_node
 from fournines.blueprint.contribution import Invariant, Members, Singleton
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.preconditions import first_entry
 from fournines.blueprint.predicate import Fact, FirstKnown
-from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run, TcpConnect
+from fournines.blueprint.replies import Completed
+from fournines.blueprint.requests import NODE_PYTHON, Run, TcpConnect
 from fournines.blueprint.resources import Runs
 from fournines.blueprint.running_config import RunningConfig
 from fournines.blueprint.snapshot import Probe, Unreadable
@@ -18,18 +20,19 @@ from fournines.layers.common.layer import Site
 from fournines.layers.rabbitmq.active_passive.artifacts import CODE_SCRIPT, HERE, patches
 from fournines.layers.rabbitmq.active_passive.resources import RABBITMQ
 from fournines.layers.rabbitmq.artifacts import BROKER_FILES, BROKER_UNIT, DATADIR, EPMD_PORT
-from fournines.layers.rabbitmq.health import BROKER, PORT_MAPPER, asking, parse_broker, parse_port_mapper
+from fournines.layers.rabbitmq.health import BROKER, PORT_MAPPER, asking, parse_broker
 
 BOOT, CODE = "messaging.boot", "messaging.code"
 LOCAL_QUEUES = "messaging.local queues"
 _QUEUE_DIRECTORY = ("-type", "d", "(", "-path", "*/queues/*", "-o", "-path", "*/quorum/*/*", ")")
 
 
-def parse_code(reply: JsonValue) -> bool:
+@replies.command
+def parse_code(done: Completed) -> bool:
     """Parse the exit code of ``rabbitmq_code.py current``."""
-    if not isinstance(reply, dict) or reply.get("rc") not in (0, 1):
+    if done.code not in (0, 1):
         raise Unreadable("unexpected result of rabbitmq_code.py")
-    return reply["rc"] == 0
+    return done.code == 0
 
 
 def left(nodes: tuple[str, ...]) -> BootDisabled:
@@ -48,7 +51,7 @@ def probes(site: Site, files: Mapping[str, Sequence[NodeFile]]) -> tuple[Probe, 
     current = Run((*NODE_PYTHON, CODE_SCRIPT, "current"), check=False)
     return (
         Probe(BROKER, dict.fromkeys(nodes, asking(HERE)), parse_broker),
-        Probe(PORT_MAPPER, dict.fromkeys(nodes, TcpConnect(HERE, EPMD_PORT)), parse_port_mapper),
+        Probe(PORT_MAPPER, dict.fromkeys(nodes, TcpConnect(HERE, EPMD_PORT)), replies.is_open),
         left(nodes).asked(),
         first_entry(LOCAL_QUEUES, nodes, DATADIR, unless_mounted="xfs", matching=_QUEUE_DIRECTORY),
         Probe(CODE, dict.fromkeys(nodes, current), parse_code),

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import json
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.predicate import Fact, OnAny, Test
@@ -88,8 +89,7 @@ def _event_pipeline(site: Site) -> bytes:
 
 def count_members(reply: JsonValue) -> int:
     """The members among the keys that etcdctl lists. The group itself has one too."""
-    keys = str(reply.get("stdout", "")).split() if isinstance(reply, dict) else []
-    return sum(key != GROUP for key in keys)
+    return sum(key != GROUP for key in replies.words(reply))
 
 
 def _probes(site: Site) -> tuple[Probe, ...]:

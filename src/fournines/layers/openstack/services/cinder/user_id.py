@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.predicate import Evaluation
 from fournines.blueprint.requests import JsonValue, Run
-from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
+from fournines.blueprint.snapshot import Probe, Snapshot
 from fournines.findings import Severity
 from fournines.layers.common.layer import Site
 from fournines.layers.openstack import settings
@@ -32,9 +33,7 @@ class SameIds:
 
 def parse_ids(reply: JsonValue) -> str:
     """The user's and the group's, as id(1) prints them."""
-    if not isinstance(reply, dict):
-        raise Unreadable("not the output of id")
-    return " ".join(str(reply.get("stdout")).split()[:2])
+    return " ".join(replies.words(reply)[:2])
 
 
 def probes(site: Site) -> tuple[Probe, ...]:

@@ -7,11 +7,13 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.ports import Port, Source
 from fournines.blueprint.predicate import Fact, OnAny, OnEvery
-from fournines.blueprint.requests import JsonValue, Run
+from fournines.blueprint.replies import Completed
+from fournines.blueprint.requests import Run
 from fournines.blueprint.snapshot import Probe
 from fournines.cluster.topology import Cluster, Node
 from fournines.formats.document import notice
@@ -80,9 +82,10 @@ def ports(cluster: Cluster) -> Iterator[Port]:
                    (Source.CONTROLLERS,), protocol=protocol)
 
 
-def has_answer(reply: JsonValue) -> bool:
+@replies.command
+def has_answer(done: Completed) -> bool:
     """Whether ``dig +short`` printed a record."""
-    return isinstance(reply, dict) and reply.get("rc") == 0 and bool(str(reply.get("stdout", "")).strip())
+    return done.code == 0 and bool(done.stdout.strip())
 
 
 def probes(site: Site) -> tuple[Probe, ...]:

@@ -7,10 +7,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.predicate import Fact, OnEvery, Test
-from fournines.blueprint.requests import JsonValue, Run
-from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.requests import Run
+from fournines.blueprint.snapshot import Probe
 from fournines.findings import Severity
 from fournines.layers.common.layer import Site
 from fournines.layers.openstack import settings
@@ -47,14 +48,12 @@ def invariants(site: Site) -> Iterator[Invariant]:
             Severity.WARNING)
 
 
-def parse_room(reply: JsonValue) -> int:
+@replies.text
+def parse_room(printed: str) -> int:
     """The largest image that leaves the reserve free. An import has a copy in each directory for a while."""
-    printed = reply.get("stdout") if isinstance(reply, dict) else None
-    try:
-        rows = [tuple(map(int, line.split())) for line in str(printed).splitlines()]
+    with replies.or_unreadable("not the output of stat"):
+        rows = [tuple(map(int, line.split())) for line in printed.splitlines()]
         (device, blocks, block_bytes), *others = rows
-    except ValueError:
-        raise Unreadable("not the output of stat") from None
     copies = sum(each[:1] == (device,) for each in others)
     return max((blocks * block_bytes >> 30) - RESERVE_GIB, 0) // copies if copies else settings.MOST_IMAGE_GIB
 

@@ -7,10 +7,11 @@ from __future__ import annotations
 
 from functools import partial
 
+from fournines.blueprint import replies
 from fournines.blueprint.files import digest
 from fournines.blueprint.preconditions import no_entry, precondition
 from fournines.blueprint.requests import JsonValue, Run
-from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Step
 from fournines.cluster.fernet import FernetKeys, former_of
 from fournines.layers.common.layer import Site
@@ -42,8 +43,5 @@ def check(site: Site) -> Step:
 
 
 def _first_foreign(known: frozenset[str], reply: JsonValue) -> str:
-    printed = reply.get("stdout") if isinstance(reply, dict) else None
-    if not isinstance(printed, str):
-        raise Unreadable("not a list of digests")
-    found = (line.partition(" ") for line in printed.splitlines())
+    found = (line.partition(" ") for line in replies.stdout(reply).splitlines())
     return next((path for sha256, _, path in found if sha256 not in known), "nothing")

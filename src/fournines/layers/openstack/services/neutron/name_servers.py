@@ -7,11 +7,12 @@ from __future__ import annotations
 
 import re
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Contribution, Invariant
 from fournines.blueprint.preconditions import precondition
 from fournines.blueprint.predicate import Either, Fact, OnAny, OnEvery
-from fournines.blueprint.requests import JsonValue, ReadFile, Run
-from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.requests import ReadFile, Run
+from fournines.blueprint.snapshot import Probe
 from fournines.findings import Severity
 from fournines.layers.common.layer import Site
 from fournines.layers.openstack import settings
@@ -22,11 +23,10 @@ CHECK = "api: check the name servers for instances"
 _REMEDY = "write neutron: {ovn: {dns_servers: [ADDRESS]}} under config, or [0.0.0.0] for no name server"
 
 
-def parse_loopback(reply: JsonValue) -> tuple[str, ...]:
+@replies.text
+def parse_loopback(resolv_conf: str) -> tuple[str, ...]:
     """The loopback addresses in resolv.conf, such as systemd-resolved's."""
-    if not isinstance(reply, dict):
-        raise Unreadable("not the output of a command")
-    return tuple(re.findall(r"(?m)^nameserver\s+(127\.\S+|::1)\s*$", str(reply.get("stdout", ""))))
+    return tuple(re.findall(r"(?m)^nameserver\s+(127\.\S+|::1)\s*$", resolv_conf))
 
 
 def contribute(site: Site) -> Contribution:
@@ -45,7 +45,6 @@ def contribute(site: Site) -> Contribution:
                              why="instances would get this node's loopback name server, and resolve nothing",
                              refusal=_REMEDY),),
         probes=(Probe(PROBE, dict.fromkeys(nodes, request), parse_loopback),
-                Probe(CONFIGURED, dict.fromkeys(site.controllers, ReadFile(neutron.UWSGI)),
-                      lambda reply: reply is not None)),
+                Probe(CONFIGURED, dict.fromkeys(site.controllers, ReadFile(neutron.UWSGI)), replies.exists)),
         invariants=(Invariant("instances get no loopback address as their name server",
                               OnEvery(nodes, routable), _REMEDY, Severity.WARNING),))

@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, replace
+from typing import Any
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.operation import Work, wait_for
 from fournines.blueprint.preconditions import precondition
 from fournines.blueprint.predicate import Answers, Either, Fact, FirstKnown, Predicate, Test
 from fournines.blueprint.requests import JsonValue, Run
-from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Gate, Meter, On, Step
 from fournines.cluster.topology import COMPUTE
 from fournines.layers.common.layer import Site
@@ -42,15 +43,12 @@ class NovaHost:
     """Pairs of an instance and something that limits where it can migrate."""
 
 
-def parse_host(reply: JsonValue) -> NovaHost:
+@replies.json_text("not the state of a compute")
+def parse_host(said: Any) -> NovaHost:
     """Parse the output of ``nova_host.py facts``."""
-    try:
-        said = json.loads(str(reply["stdout"]) if isinstance(reply, dict) else "")
-        return NovaHost(bool(said["enabled"]), bool(said["drained"]), int(said["targets"]),
-                        tuple(said["busy"]), tuple(said["instances"]), tuple(said.get("target_names", ())),
-                        tuple(map(tuple, said.get("needs", ()))))
-    except (ValueError, KeyError, TypeError) as problem:
-        raise Unreadable(f"not the state of a compute: {problem}") from None
+    return NovaHost(bool(said["enabled"]), bool(said["drained"]), int(said["targets"]), tuple(said["busy"]),
+                    tuple(said["instances"]), tuple(said.get("target_names", ())),
+                    tuple(map(tuple, said.get("needs", ()))))
 
 
 def _requests(site: Site, command: str, node: str) -> Mapping[str, Run]:
