@@ -106,7 +106,7 @@ def test_the_check_reads_real_interfaces_and_routes(site, change, said):
                               *probe.requests["ctl1"].argv],
                              capture_output=True, text=True, check=True).stdout
     snapshot = Snapshot({"ctl1": {probe.name: probe.parse({"stdout": printed})}}, {})
-    evaluation = interfaces.Connected(desired).evaluate(snapshot, "ctl1")
+    evaluation = interfaces.connected(desired).evaluate(snapshot, "ctl1")
     assert said in evaluation.because
     assert evaluation.truth is (change == "true")
 

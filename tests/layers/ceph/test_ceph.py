@@ -17,7 +17,7 @@ from fournines.cluster.timers.ceph import detection
 from fournines.engine import graph
 from fournines.errors import ClusterFileError, SecretsError
 from fournines.layers.ceph import existing_data, health, procedures
-from fournines.layers.ceph.existing_data import DATA, CephData, NoOtherCluster
+from fournines.layers.ceph.existing_data import DATA, CephData, no_other_cluster
 from fournines.operations.context import open_cluster
 
 FILE = """
@@ -223,8 +223,8 @@ def test_data_of_another_cluster_is_found(tmp_path, path, content, built_in, ext
     probe = existing_data.probe(["ctl1"], str(tmp_path))
     done = subprocess.run(probe.requests["ctl1"].argv, capture_output=True, text=True, check=True)
     snapshot = seen(ctl1={DATA: probe.parse({"stdout": done.stdout})})
-    assert NoOtherCluster(FSID).evaluate(snapshot, "ctl1").truth is built_in
-    assert NoOtherCluster(None).evaluate(snapshot, "ctl1").truth is external
+    assert no_other_cluster(FSID).evaluate(snapshot, "ctl1").truth is built_in
+    assert no_other_cluster(None).evaluate(snapshot, "ctl1").truth is external
 
 
 def test_an_external_cluster_needs_its_files_and_gets_no_daemon(build, tmp_path):

@@ -21,7 +21,7 @@ def usage(used: int, **sizes: int) -> Snapshot:
 @pytest.mark.parametrize(("used", "small", "fits"), [(0, 100, True), (60, 100, True), (70, 100, False),
                                                      (30, 40, False)])
 def test_each_of_three_hosts_must_take_a_whole_replica(used, small, fits) -> None:
-    staying = room.HasRoom({name: name for name in "abc"})
+    staying = room.has_room({name: name for name in "abc"})
     assert staying.evaluate(usage(used, a=100, b=100, c=small, d=100), "a").truth is fits
 
 

@@ -6,7 +6,7 @@ import pytest
 
 from fournines.blueprint.snapshot import Snapshot
 from fournines.layers.openstack import health
-from fournines.layers.openstack.lifecycle.removal import Unlisted
+from fournines.layers.openstack.lifecycle.removal import unlisted
 from fournines.layers.openstack.services.keystone import records
 from fournines.on_node.openstack import unlist_services
 
@@ -32,4 +32,4 @@ def test_only_the_endpoints_of_our_region_go(monkeypatch, regions, expected) -> 
                                                    ("image admin Two http://a", True)])
 def test_any_endpoint_in_our_region_leaves_work(endpoint, is_done) -> None:
     seen = Snapshot({"ctl1": {records.FACTS: health.Records({}, "", (endpoint,), ())}}, {})
-    assert Unlisted((("image", "One"),)).evaluate(seen, "ctl1").truth is is_done
+    assert unlisted((("image", "One"),)).evaluate(seen, "ctl1").truth is is_done

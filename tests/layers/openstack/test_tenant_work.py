@@ -9,11 +9,11 @@ from types import SimpleNamespace
 
 import pytest
 
-from fournines.blueprint.snapshot import Unreadable
+from fournines.blueprint.snapshot import Snapshot, Unreadable
 from fournines.layers.openstack.services.cinder import work as cinder
 from fournines.layers.openstack.tenant_work import facts, watchdog
 from fournines.layers.openstack.tenant_work.description import CUT_OFF_S
-from fournines.layers.openstack.tenant_work.pauses import Idle
+from fournines.layers.openstack.tenant_work.pauses import idle
 from fournines.on_node.ceph import rbd_watchers
 from fournines.on_node.openstack import cut_off, work_watchdog
 from fournines.on_node.openstack.heartbeats import Heartbeats
@@ -159,9 +159,11 @@ def test_the_probe_names_stuck_resources_and_busy_daemons():
             ["running", cinder.BACKUP_UNIT, "ctl2", "backup", 2]]
     found = facts.parse({"stdout": "".join(f"{json.dumps(row)}\n" for row in rows) + END,
                          "stderr": "ERROR 1146 (42S02) at line 9: Table 'heat.stack' doesn't exist\n"})
-    assert facts.NothingStuck().problem(found) == "volume v1 of project p1: deleting for 25 min"
-    assert Idle((cinder.BACKUP_UNIT,), "ctl2").problem(found) == "ctl2 is working on 2 backups"
-    assert Idle((cinder.BACKUP_UNIT,), "ctl1").problem(found) == ""
+    seen = Snapshot({"ctl1": {facts.PROBE: found}}, {})
+    stuck, busy = facts.nothing_stuck(), idle((cinder.BACKUP_UNIT,), "ctl2")
+    assert stuck.evaluate(seen, "ctl1").because == "volume v1 of project p1: deleting for 25 min"
+    assert busy.evaluate(seen, "ctl1").because == "ctl2 is working on 2 backups"
+    assert idle((cinder.BACKUP_UNIT,), "ctl1").evaluate(seen, "ctl1").truth is True
 
 
 @pytest.mark.parametrize("reply", [{"stdout": "", "stderr": "ERROR 1047 (08S01): WSREP has not yet prepared"},

@@ -288,9 +288,9 @@ def test_a_role_is_told_apart() -> None:
 def test_no_member_is_touched_while_another_is_lost() -> None:
     states = {"ctl1": "online", "ctl2": "unclean", "ctl3": "online"}
     snapshot = Snapshot({"ctl1": {PACEMAKER: Pacemaker(True, "ctl1", states, (), (), {})}}, {})
-    assert health.Online().evaluate(snapshot, "ctl1").truth is True
-    assert health.Online(none_lost=True).evaluate(snapshot, "ctl1").truth is False
-    assert health.Online().evaluate(snapshot, "ctl2").truth is None
+    assert health.online().evaluate(snapshot, "ctl1").truth is True
+    assert health.online(none_lost=True).evaluate(snapshot, "ctl1").truth is False
+    assert health.online().evaluate(snapshot, "ctl2").truth is None
 
 
 @pytest.mark.parametrize(("said", "truths"), [

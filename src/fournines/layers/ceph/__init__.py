@@ -102,7 +102,7 @@ def contribute(site: Site) -> Contribution:
         directories={name: artifacts.directories(ceph, name) for name in names},
         files={node.name: (*artifacts.files(site, ceph, node), *dict.fromkeys(keyrings.get(node.name, ())))
                for node in nodes},
-        checks=(precondition(_CHECK, names, existing_data.NoOtherCluster(ceph.fsid),
+        checks=(precondition(_CHECK, names, existing_data.no_other_cluster(ceph.fsid),
                              why="its ceph.conf and keyrings would be replaced",
                              refusal="to use that cluster, write external: under ceph. Otherwise remove the "
                                      "node from that cluster and move those paths away"),
@@ -122,13 +122,13 @@ def _users(site: Site, clients: Sequence[RbdClient]) -> tuple[str, Predicate]:
     """The keyring to import, and the condition that Ceph has it."""
     imported = users.imported(clients)
     return ("".join(user.keyring(site.secrets, with_caps=True) for user in imported),
-            health.HasUsers(tuple(user.digest(site.secrets) for user in imported)))
+            health.has_users(tuple(user.digest(site.secrets) for user in imported)))
 
 
-def _usable(site: Site, clients: Sequence[RbdClient]) -> health.HasUsers:
+def _usable(site: Site, clients: Sequence[RbdClient]) -> Predicate:
     current, former = users.imported(clients), users.former(clients)
-    return health.HasUsers(tuple(user.digest(site.secrets) for user in current),
-                           tuple(user.digest(site.secrets) for user in former))
+    return health.has_users(tuple(user.digest(site.secrets) for user in current),
+                            tuple(user.digest(site.secrets) for user in former))
 
 
 def _after_change(site: Site, former: Sequence[Cluster]) -> Work:

@@ -64,7 +64,7 @@ def _absorbs_loss(ceph: Topology) -> All | None:
     """A node that is the last of one of three hosts or racks is left out: Ceph waits for its return."""
     rests = {lost: {name: ceph.racks.get(name, name) for name in ceph.storage if name != lost}
              for lost in ceph.storage}
-    parts = tuple(room.HasRoom(rest, lost) for lost, rest in rests.items()
+    parts = tuple(room.has_room(rest, lost) for lost, rest in rests.items()
                   if len(set(rest.values())) >= REPLICAS)
     return All(parts) if parts else None
 

@@ -50,7 +50,7 @@ def create(ceph: Topology, users: Sequence[User], secrets: Mapping[str, str]) ->
     keyring = "".join(user.keyring(secrets, with_caps=True) for user in users)
     return Work((procedures.on_a_monitor(
         ceph, "ceph: create the interim users", "instances use them while their own users' keys change",
-        health.HasUsers(tuple(user.digest(secrets) for user in users)),
+        health.has_users(tuple(user.digest(secrets) for user in users)),
         (keys.importing(keyring, COMMAND_S),)),))
 
 

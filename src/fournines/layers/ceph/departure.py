@@ -82,7 +82,7 @@ def prepare(site: Site, departure: Departure) -> Work:
         return work
     return work + Work(probes=(room.probe(monitors.staying),), requires=(Invariant(
         f"Ceph has room for its data without {name_list(removed)}",
-        FirstKnown(monitors.staying, room.HasRoom(domains)),
+        FirstKnown(monitors.staying, room.has_room(domains)),
         "delete data, or put the node back into the cluster file and add storage first; see ceph osd df"),))
 
 

@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
 
+from fournines.blueprint.check import Check, Judgement
 from fournines.blueprint.contribution import Invariant
-from fournines.blueprint.predicate import All, Evaluation, Fact, FirstKnown
-from fournines.blueprint.snapshot import Snapshot
+from fournines.blueprint.predicate import All, FirstKnown, Predicate
 from fournines.errors import ClusterFileError
 from fournines.findings import Finding, Severity
 from fournines.layers.ceph import health
@@ -26,53 +25,30 @@ def check(spec: CephSpec, pools: Iterable[str]) -> None:
                                         where="layers.ceph.device_classes") for name in unknown])
 
 
-@dataclass(frozen=True, slots=True)
-class HoldsReplicas:
+def holds_replicas(ceph: Topology, name: str) -> Predicate:
     """The class has OSDs in enough failure domains. A pool would otherwise lack replicas, or block."""
+    def judge(state: health.ClusterState, _node: str) -> Judgement:
+        domains = len({ceph.racks.get(host, host) for host in state.classes.get(name, ())})
+        because = (f"class {name} has OSDs in {domains} of the {REPLICAS} "
+                   f"{ceph.failure_domain}s that it needs; Ceph has {', '.join(state.classes)}")
+        return Judgement(domains >= REPLICAS, because, seen=str(domains))
 
-    ceph: Topology
-    name: str
-
-    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        state = snapshot.value(node, health.CLUSTER)
-        if not isinstance(state, health.ClusterState):
-            return Fact(health.CLUSTER).evaluate(snapshot, node)
-        domains = {self.ceph.racks.get(host, host) for host in state.classes.get(self.name, ())}
-        because = (f"class {self.name} has OSDs in {len(domains)} of the {REPLICAS} "
-                   f"{self.ceph.failure_domain}s that it needs; Ceph has {', '.join(state.classes)}")
-        return Evaluation(len(domains) >= REPLICAS, f"{node}: {because}",
-                          ((node, f"{health.CLUSTER}.classes.{self.name}", str(len(domains))),))
-
-    def __str__(self) -> str:
-        return f"class {self.name} has OSDs in {REPLICAS} {self.ceph.failure_domain}s"
+    text = f"class {name} has OSDs in {REPLICAS} {ceph.failure_domain}s"
+    return Check(health.CLUSTER, health.ClusterState, text, judge, fact=f"classes.{name}")
 
 
-@dataclass(frozen=True, slots=True)
-class HasRule:
+def has_rule(pool: str, rule: str) -> Predicate:
     """The pool has this rule. A name with a dot cannot be a field of a ``Fact``."""
+    def judge(state: health.ClusterState, _node: str) -> Judgement:
+        seen = state.pools.get(pool, "missing")
+        return Judgement(seen.endswith(f"rule {rule}"), f"pool {pool}: {seen}", seen)
 
-    pool: str
-    rule: str
-
-    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        state = snapshot.value(node, health.CLUSTER)
-        if not isinstance(state, health.ClusterState):
-            return Fact(health.CLUSTER).evaluate(snapshot, node)
-        seen = state.pools.get(self.pool, "missing")
-        return Evaluation(seen.endswith(f"rule {self.rule}"), f"{node}: pool {self.pool}: {seen}",
-                          ((node, f"{health.CLUSTER}.pools.{self.pool}", seen),))
-
-    def __str__(self) -> str:
-        return f"pool {self.pool} has the rule {self.rule}"
-
-
-def rules(ceph: Topology) -> Iterator[HasRule]:
-    """What holds for each pool that has a class."""
-    return (HasRule(pool, ceph.rule_of(pool)) for pool in ceph.spec.device_classes)
+    return Check(health.CLUSTER, health.ClusterState, f"pool {pool} has the rule {rule}", judge,
+                 fact=f"pools.{pool}")
 
 
 def invariants(ceph: Topology) -> Iterator[Invariant]:
     """A warning, because a pool on other disks still works."""
-    if parts := tuple(rules(ceph)):
+    if parts := tuple(has_rule(pool, ceph.rule_of(pool)) for pool in ceph.spec.device_classes):
         yield Invariant("Ceph's pools use the device classes of the cluster file",
                         FirstKnown(ceph.monitors, All(parts)), "run fournines apply", Severity.WARNING)

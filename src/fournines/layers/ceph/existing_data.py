@@ -6,9 +6,10 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 
 from fournines.blueprint import replies
-from fournines.blueprint.predicate import Evaluation, Fact
+from fournines.blueprint.check import Check, Judgement
+from fournines.blueprint.predicate import Fact, Predicate
 from fournines.blueprint.requests import Run
-from fournines.blueprint.snapshot import Probe, Snapshot
+from fournines.blueprint.snapshot import Probe
 
 DATA = "ceph.data"
 CONFIG, MONITOR, OSD, CEPHADM = "configuration", "monitor", "OSD", "cephadm"
@@ -60,22 +61,19 @@ def probe(nodes: Iterable[str], root: str = "") -> Probe:
     return Probe(DATA, dict.fromkeys(nodes, Run(("sh", "-c", _LIST, "sh", root))), parse_data)
 
 
-@dataclass(frozen=True, slots=True)
-class NoOtherCluster:
-    """The node has nothing of a Ceph cluster other than ``fsid``."""
+def no_other_cluster(own_fsid: str | None) -> Predicate:
+    """The node has nothing of another Ceph cluster.
 
-    fsid: str | None
-    """None for clients of an external cluster, where only daemons that read /etc/ceph/ceph.conf object."""
+    ``own_fsid`` is None for clients of an external cluster, where only daemons that read /etc/ceph/ceph.conf
+    object."""
+    text = "the node holds no data of another Ceph cluster"
 
-    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        data = snapshot.value(node, DATA)
-        consulted = ((node, DATA, str(data)),)
-        if not isinstance(data, CephData):
-            return Evaluation(None, f"{node}: {DATA}: {data}", consulted)
-        foreign = [f"{path} belongs to " + (f"Ceph cluster {fsid}" if fsid else "an unknown Ceph cluster")
-                   for kind, path, fsid in data.found
-                   if fsid != self.fsid and (self.fsid is not None or kind in (MONITOR, OSD))]
-        return Evaluation(not foreign, f"{node}: {'; '.join(foreign) or self}", consulted)
+    def judge(data: CephData, _node: str) -> Judgement:
+        foreign = []
+        for kind, path, fsid in data.found:
+            if fsid != own_fsid and (own_fsid is not None or kind in (MONITOR, OSD)):
+                owner = f"Ceph cluster {fsid}" if fsid else "an unknown Ceph cluster"
+                foreign.append(f"{path} belongs to {owner}")
+        return Judgement(not foreign, "; ".join(foreign) or text, seen=str(data))
 
-    def __str__(self) -> str:
-        return "the node holds no data of another Ceph cluster"
+    return Check(DATA, CephData, text, judge)

@@ -106,7 +106,7 @@ def contribute(site: Site, external: ExternalCeph) -> Contribution:
     return Contribution(
         packages=dict.fromkeys(nodes, site.distribution.packages.ceph_client),
         files={node: tuple(dict.fromkeys(items)) for node, items in files.items()},
-        checks=(precondition("ceph: check for Ceph daemons", nodes, existing_data.NoOtherCluster(None),
+        checks=(precondition("ceph: check for Ceph daemons", nodes, existing_data.no_other_cluster(None),
                              why=f"they read {CONFIG}, which would be replaced",
                              refusal="move the node's monitor and OSDs away, or use another node"),),
         steps=(precondition("ceph: check the users' access", nodes, has_access,

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from fournines.blueprint import replies
+from fournines.blueprint.check import Check
 from fournines.blueprint.contribution import Invariant, Members
 from fournines.blueprint.predicate import (
     All,
@@ -273,25 +274,19 @@ def placed(ceph: Topology, node: str) -> Fact:
     return Fact(CLUSTER, f"parents.{node}", Test.EQ, ceph.racks[node])
 
 
-@dataclass(frozen=True, slots=True)
-class HasUsers:
-    """The cluster has these users with their keys and capabilities."""
+_HAS_USERS = "every Ceph user has its key and capabilities"
 
-    digests: tuple[str, ...]
-    former: tuple[str, ...] = ()
-    """Digests that also pass: those of the same users as earlier versions created them."""
 
-    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        state = snapshot.value(node, CLUSTER)
-        if not isinstance(state, ClusterState):
-            return Evaluation(None, f"{node}: {CLUSTER}: {state}", ((node, CLUSTER, str(state)),))
-        found = {digest.split()[0] for digest in (*self.digests, *self.former) if digest in state.users}
-        wrong = ", ".join(user for digest in self.digests if (user := digest.split()[0]) not in found)
-        because = f"missing, or with another key or other capabilities: {wrong}" if wrong else str(self)
-        return Evaluation(not wrong, f"{node}: {because}", ((node, f"{CLUSTER}.users", because),))
+def has_users(digests: tuple[str, ...], former: tuple[str, ...] = ()) -> Predicate:
+    """The cluster has these users with their keys and capabilities. The digests in ``former`` also pass:
+    those of the same users as earlier versions created them."""
+    def problem(state: ClusterState, _node: str) -> str:
+        found = {digest.split()[0] for digest in (*digests, *former) if digest in state.users}
+        users = [digest.split()[0] for digest in digests]
+        wrong = ", ".join(user for user in users if user not in found)
+        return f"missing, or with another key or other capabilities: {wrong}" if wrong else ""
 
-    def __str__(self) -> str:
-        return "every Ceph user has its key and capabilities"
+    return Check(CLUSTER, ClusterState, _HAS_USERS, problem, fact="users")
 
 
 @dataclass(frozen=True, slots=True)
@@ -312,7 +307,7 @@ class UpAndIn:
         return "every OSD with a working disk is up and in"
 
 
-def invariants(ceph: Topology, pools: Iterable[str], has_users: Predicate) -> tuple[Invariant, ...]:
+def invariants(ceph: Topology, pools: Iterable[str], users_exist: Predicate) -> tuple[Invariant, ...]:
     """What ``verify`` checks."""
     def reported(*parts: Predicate) -> FirstKnown:
         return FirstKnown(ceph.monitors, All(parts))
@@ -347,7 +342,7 @@ def invariants(ceph: Topology, pools: Iterable[str], has_users: Predicate) -> tu
                      f"apply keeps a pool's settings. Use ceph osd pool set POOL with size {REPLICAS}, "
                      f"min_size {MIN_SIZE} or crush_rule {ceph.rule}; that moves data",
                      Severity.WARNING)] if pools else []),
-        Invariant(str(HasUsers(())), reported(has_users), "run fournines apply"),
+        Invariant(_HAS_USERS, reported(users_exist), "run fournines apply"),
     )
 
 

@@ -172,10 +172,11 @@ def pool_steps(ceph: Topology, pools: tuple[str, ...]) -> tuple[Step, ...]:
                       Run(("rbd", "pool", "init", pool), timeout_s=START_S)),
                      RULE, *(step.name for step in class_rules), start_of("ceph", MANAGERS))
         for pool in pools), *(
-        on_a_monitor(ceph, f"ceph: move pool {each.pool} to its device class", "the cluster file names one",
-                     each, (_ceph("osd", "pool", "set", each.pool, "crush_rule", each.rule),),
+        on_a_monitor(ceph, f"ceph: move pool {pool} to its device class", "the cluster file names one",
+                     device_classes.has_rule(pool, ceph.rule_of(pool)),
+                     (_ceph("osd", "pool", "set", pool, "crush_rule", ceph.rule_of(pool)),),
                      *(step.name for step in class_rules), *map(_creation, pools))
-        for each in device_classes.rules(ceph)))
+        for pool in ceph.spec.device_classes))
 
 
 def _class_rules(ceph: Topology) -> Iterator[Step]:
@@ -185,7 +186,7 @@ def _class_rules(ceph: Topology) -> Iterator[Step]:
             Fact(health.CLUSTER, "rules", Test.HAS, rule),
             (_ceph("osd", "crush", "rule", "create-replicated", rule, "default", ceph.failure_domain, name),),
             RULE)
-        yield replace(step, only_if=device_classes.HoldsReplicas(ceph, name),
+        yield replace(step, only_if=device_classes.holds_replicas(ceph, name),
                       refusal="add such disks, or correct an OSD's class with ceph osd crush rm-device-class "
                               "and set-device-class")
 

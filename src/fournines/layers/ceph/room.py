@@ -8,9 +8,10 @@ from dataclasses import dataclass
 from typing import Any
 
 from fournines.blueprint import replies
-from fournines.blueprint.predicate import Evaluation
+from fournines.blueprint.check import Check, Judgement
+from fournines.blueprint.predicate import Predicate
 from fournines.blueprint.requests import NODE_PYTHON, Run
-from fournines.blueprint.snapshot import Probe, Snapshot
+from fournines.blueprint.snapshot import Probe
 from fournines.layers.ceph.topology import REPLICAS
 
 USAGE = "ceph.usage"
@@ -49,32 +50,23 @@ def parse_usage(tree: Any) -> Usage:
 
 
 def probe(monitors: tuple[str, ...]) -> Probe:
-    """The probe for ``HasRoom``."""
+    """The probe for ``has_room``."""
     return Probe(USAGE, dict.fromkeys(monitors, Run(_DF)), parse_usage, costly=True)
 
 
-@dataclass(frozen=True, slots=True)
-class HasRoom:
-    """All replicas fit on these hosts. A failure domain takes at most one replica of each object."""
+def has_room(domains: Mapping[str, str], lost: str = "") -> Predicate:
+    """All replicas fit on these hosts. A failure domain takes at most one replica of each object.
 
-    domains: Mapping[str, str]
-    """The failure domain of each host."""
-    lost: str = ""
-    """The host that is left out, if the explanation should name it."""
-
-    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        usage = snapshot.value(node, USAGE)
-        if not isinstance(usage, Usage):
-            return Evaluation(None, f"{node}: {USAGE}: {usage}", ((node, USAGE, str(usage)),))
+    ``domains`` has each host's failure domain. The explanation names ``lost`` as the host that is left out.
+    """
+    def judge(usage: Usage, _node: str) -> Judgement:
         sizes: Counter[str] = Counter()
-        for host, domain in self.domains.items():
+        for host, domain in domains.items():
             sizes[domain] += usage.sizes.get(host, 0)
         replica = usage.used // REPLICAS
         fits = sum(min(int(NEARFULL * size), replica) for size in sizes.values())
         because = (f"of {usage.used / _KIB_PER_GIB:.1f} GiB, the other OSDs can take "
                    f"{fits / _KIB_PER_GIB:.1f} GiB before they are {NEARFULL:.0%} full")
-        because = f"without {self.lost}: {because}" if self.lost else because
-        return Evaluation(fits >= REPLICAS * replica, because, ((node, USAGE, because),))
+        return Judgement(fits >= REPLICAS * replica, f"without {lost}: {because}" if lost else because)
 
-    def __str__(self) -> str:
-        return "the other OSDs have room for all replicas"
+    return Check(USAGE, Usage, "the other OSDs have room for all replicas", judge, names_node=False)

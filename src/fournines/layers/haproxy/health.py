@@ -9,6 +9,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 from fournines.blueprint import replies
+from fournines.blueprint.check import Check, Judgement
 from fournines.blueprint.contribution import Invariant, Listener, Members, Singleton, Spread
 from fournines.blueprint.drained import InService, UnlessDrained
 from fournines.blueprint.predicate import (
@@ -146,28 +147,18 @@ def takes_part(site: Site, node_vips: Sequence[str]) -> Predicate:
     return All(tuple(Fact(f"{VRRP}.{vip}", test=Test.IN, desired=("MASTER", "BACKUP")) for vip in node_vips))
 
 
-@dataclass(frozen=True, slots=True)
-class RunsWith:
-    """The node's HAProxy runs its desired configuration. ``desired`` maps node to digest.
+def runs_with_desired(site: Site) -> Predicate:
+    """The node's HAProxy runs its desired configuration.
 
     A response alone does not show that, because a failed reload leaves the old process running."""
+    desired = {node.name: haproxy_config.digest(site, node) for node in site.cluster.controllers}
 
-    desired: Mapping[str, str]
+    def judge(balancer: Balancer, node: str) -> Judgement:
+        is_desired = balancer.configuration == desired[node]
+        which = "the desired" if is_desired else "another"
+        return Judgement(is_desired, f"HAProxy runs {which} configuration", seen=balancer.configuration)
 
-    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        inner = Fact(HAPROXY, "configuration", desired=self.desired[node]).evaluate(snapshot, node)
-        if inner.truth is None:
-            return inner
-        which = "the desired" if inner.truth else "another"
-        return Evaluation(inner.truth, f"{node}: HAProxy runs {which} configuration", inner.consulted)
-
-    def __str__(self) -> str:
-        return "HAProxy runs the desired configuration"
-
-
-def runs_with_desired(site: Site) -> RunsWith:
-    """Each HAProxy runs the configuration that is rendered for its node."""
-    return RunsWith({node.name: haproxy_config.digest(site, node) for node in site.cluster.controllers})
+    return Check(HAPROXY, Balancer, "HAProxy runs the desired configuration", judge, fact="configuration")
 
 
 @dataclass(frozen=True, slots=True)

@@ -10,14 +10,13 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 
 from fournines.blueprint import replies
+from fournines.blueprint.check import Check, Judgement
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.drained import UnlessDrained
 from fournines.blueprint.predicate import (
     All,
     Answers,
     Either,
-    Evaluation,
-    Fact,
     Not,
     OnEvery,
     OnOthers,
@@ -25,7 +24,7 @@ from fournines.blueprint.predicate import (
     unless_false,
 )
 from fournines.blueprint.requests import FileFacts, JsonValue, RemoveFile, Request, Run, WriteFile
-from fournines.blueprint.snapshot import Probe, Snapshot
+from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Gate, On, OnChange, Service, Step, restart_of
 from fournines.cluster.topology import Node
 from fournines.layers.common.layer import Site
@@ -59,22 +58,15 @@ def probe(site: Site) -> Probe:
                                   for name in site.controllers}, parse_configurations)
 
 
-@dataclass(frozen=True, slots=True)
-class InPlace:
+def _in_place(program: str, desired: Mapping[str, str]) -> Predicate:
     """The configuration is already installed, so it was checked before. ``desired`` maps node to SHA-256."""
+    def judge(installed: Configurations, node: str) -> Judgement:
+        sha256 = getattr(installed, program)
+        what = "is already installed" if sha256 == desired[node] else "is new"
+        return Judgement(sha256 == desired[node], f"the configuration of {program} {what}", seen=sha256)
 
-    program: str
-    desired: Mapping[str, str]
-
-    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        inner = Fact(CONFIGURATIONS, self.program, desired=self.desired[node]).evaluate(snapshot, node)
-        if inner.truth is None:
-            return inner
-        what = "is already installed" if inner.truth else "is new"
-        return Evaluation(inner.truth, f"{node}: the configuration of {self.program} {what}", inner.consulted)
-
-    def __str__(self) -> str:
-        return f"the configuration of {self.program} is installed"
+    return Check(CONFIGURATIONS, Configurations, f"the configuration of {program} is installed", judge,
+                 fact=program)
 
 
 def steps(site: Site) -> tuple[Step, ...]:
@@ -91,12 +83,12 @@ def steps(site: Site) -> tuple[Step, ...]:
         Step(_KEEPALIVED_ACCEPTS, On.EACH,
              {node.name: _try_keepalived(site, node, keepalived[node.name]) for node in nodes},
              why="an invalid Keepalived configuration must not replace a working one",
-             unless=InPlace("keepalived", _hashes(keepalived))),
+             unless=_in_place("keepalived", _hashes(keepalived))),
     )
 
 
-def _haproxy_in_place(site: Site) -> InPlace:
-    return InPlace("haproxy", _hashes(artifacts.haproxy_texts(site)))
+def _haproxy_in_place(site: Site) -> Predicate:
+    return _in_place("haproxy", _hashes(artifacts.haproxy_texts(site)))
 
 
 def invariants(site: Site) -> tuple[Invariant, ...]:

@@ -7,11 +7,12 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 
 from fournines.blueprint import replies
+from fournines.blueprint.check import Check, Judgement
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.preconditions import precondition
-from fournines.blueprint.predicate import Evaluation, OnEvery
+from fournines.blueprint.predicate import OnEvery, Predicate
 from fournines.blueprint.requests import Run
-from fournines.blueprint.snapshot import Probe, Snapshot
+from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Step
 from fournines.cluster.topology import Cluster, Node
 
@@ -74,23 +75,17 @@ def parse(printed: str) -> Seen:
     return Seen(addresses, masters, sources)
 
 
-@dataclass(frozen=True, slots=True)
-class Connected:
+def connected(desired: Mapping[str, tuple[Link | Route, ...]]) -> Predicate:
     """The node has its links and routes."""
+    def judge(seen: Seen, node: str) -> Judgement:
+        problems = []
+        for each in desired[node]:
+            problem = _link(each, seen) if isinstance(each, Link) else _route(each, seen)
+            if problem:
+                problems.append(f"{problem} (network {each.network})")
+        return Judgement(not problems, "; ".join(problems) or "interfaces and routes are in place")
 
-    desired: Mapping[str, tuple[Link | Route, ...]]
-
-    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        seen = snapshot.value(node, PROBE)
-        if not isinstance(seen, Seen):
-            return Evaluation(None, f"{node}: {PROBE}: {seen}", ((node, PROBE, str(seen)),))
-        problems = [f"{problem} (network {each.network})" for each in self.desired[node]
-                    if (problem := _link(each, seen) if isinstance(each, Link) else _route(each, seen))]
-        because = "; ".join(problems) or "interfaces and routes are in place"
-        return Evaluation(not problems, f"{node}: {because}", ((node, PROBE, because),))
-
-    def __str__(self) -> str:
-        return "interfaces and routes match the cluster file"
+    return Check(PROBE, Seen, "interfaces and routes match the cluster file", judge)
 
 
 def _link(link: Link, seen: Seen) -> str:
@@ -142,7 +137,7 @@ def probes(by_node: Mapping[str, tuple[Link | Route, ...]]) -> tuple[Probe, ...]
 
 def checks(by_node: Mapping[str, tuple[Link | Route, ...]]) -> tuple[Step, ...]:
     """Every layer starts after the host layer, and so after this check."""
-    return (precondition("host: check the interfaces and routes", by_node, Connected(by_node),
+    return (precondition("host: check the interfaces and routes", by_node, connected(by_node),
                          why="traffic would take another way than the cluster file says",
                          refusal=_REMEDY),) if by_node else ()
 
@@ -150,4 +145,4 @@ def checks(by_node: Mapping[str, tuple[Link | Route, ...]]) -> tuple[Step, ...]:
 def invariants(by_node: Mapping[str, tuple[Link | Route, ...]]) -> tuple[Invariant, ...]:
     """What ``verify`` checks."""
     return (Invariant("every node has the interfaces and routes that the cluster file names",
-                      OnEvery(tuple(by_node), Connected(by_node)), _REMEDY),) if by_node else ()
+                      OnEvery(tuple(by_node), connected(by_node)), _REMEDY),) if by_node else ()

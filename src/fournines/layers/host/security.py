@@ -6,11 +6,12 @@ from dataclasses import dataclass
 from typing import Any
 
 from fournines.blueprint import replies
+from fournines.blueprint.check import Check, Judgement
 from fournines.blueprint.contribution import Invariant
-from fournines.blueprint.predicate import Evaluation, OnEvery
+from fournines.blueprint.predicate import OnEvery
 from fournines.blueprint.requests import NODE_PYTHON, Run
 from fournines.blueprint.scripts import source
-from fournines.blueprint.snapshot import Probe, Snapshot
+from fournines.blueprint.snapshot import Probe
 from fournines.findings import Severity
 
 PROBE, INVARIANT = "host.security_updates", "no security update from Debian is pending"
@@ -34,29 +35,16 @@ def parse(said: Any) -> SecurityUpdates:
     return SecurityUpdates(tuple(said["pending"]), None if age_s is None else age_s // 86400)
 
 
-@dataclass(frozen=True, slots=True)
-class NonePending:
+def _judge(found: SecurityUpdates, _node: str) -> str | Judgement:
     """An outdated list can show that an update is pending, but not that none is."""
-
-    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        truth, because = _judged(snapshot.value(node, PROBE))
-        return Evaluation(truth, f"{node}: {because}", ((node, PROBE, because),))
-
-    def __str__(self) -> str:
-        return "no security update is pending"
-
-
-def _judged(found: object) -> tuple[bool | None, str]:
-    if not isinstance(found, SecurityUpdates):
-        return None, f"{PROBE}: {found}"
     if found.pending:
         more = len(found.pending) - _NAMED
-        return False, f"pending for {', '.join(found.pending[:_NAMED])}{f' and {more} more' * (more > 0)}"
+        return f"pending for {', '.join(found.pending[:_NAMED])}" + (f" and {more} more" if more > 0 else "")
     if found.age_days is None:
-        return None, "apt has no list of the security archive"
+        return Judgement(None, "apt has no list of the security archive")
     if found.age_days > _VALID_DAYS:
-        return None, f"apt's list of the security archive is {found.age_days} days old"
-    return True, "no security update is pending"
+        return Judgement(None, f"apt's list of the security archive is {found.age_days} days old")
+    return ""
 
 
 def probe(nodes: tuple[str, ...]) -> Probe:
@@ -67,6 +55,7 @@ def probe(nodes: tuple[str, ...]) -> Probe:
 
 def invariant(nodes: tuple[str, ...]) -> Invariant:
     """A warning, because the cluster works without them."""
-    return Invariant(INVARIANT, OnEvery(nodes, NonePending()),
+    none_pending = Check(PROBE, SecurityUpdates, "no security update is pending", _judge)
+    return Invariant(INVARIANT, OnEvery(nodes, none_pending),
                      "fournines upgrade --dry-run refreshes the lists, and fournines upgrade installs the "
                      "updates", Severity.WARNING)

@@ -9,10 +9,11 @@ from dataclasses import dataclass
 from typing import Any
 
 from fournines.blueprint import replies
-from fournines.blueprint.predicate import Evaluation
+from fournines.blueprint.check import Check, Judgement
+from fournines.blueprint.predicate import Predicate
 from fournines.blueprint.requests import NODE_PYTHON, Request, Run, RunInUnit, WriteFile
 from fournines.blueprint.scripts import script, source
-from fournines.blueprint.snapshot import Probe, Snapshot
+from fournines.blueprint.snapshot import Probe
 from fournines.distros import debian
 
 PROBE, SCRIPT = "host.updates", "/usr/lib/fournines/package_updates.py"
@@ -98,16 +99,13 @@ def install(packages: Sequence[Update]) -> Request:
                      {"MAY_RESTART": others}, timeout_s=INSTALL_S)
 
 
-@dataclass(frozen=True, slots=True)
-class UpToDate:
+def up_to_date() -> Predicate:
     """The node has no update left. If it has, the reason lists them."""
-
-    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        found = snapshot.value(node, PROBE)
-        if not isinstance(found, Updates):
-            return Evaluation(None, f"{node}: updates: {found}", ((node, PROBE, str(found)),))
+    def judge(found: Updates, _node: str) -> Judgement:
         left = ", ".join(map(str, found.packages))
-        return Evaluation(not left, f"{node}: {left or 'no updates'}", ((node, PROBE, left),))
+        return Judgement(not left, left or "no updates", seen=left)
 
-    def __str__(self) -> str:
-        return "no update is left"
+    return Check(PROBE, Updates, "no update is left", judge)
+
+
+UpToDate = up_to_date   # for operations/upgrading/upgrade.py

@@ -7,11 +7,12 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
 
 from fournines.blueprint import replies
+from fournines.blueprint.check import Check, Judgement
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.preconditions import precondition
-from fournines.blueprint.predicate import Evaluation, OnEvery
+from fournines.blueprint.predicate import OnEvery, Predicate
 from fournines.blueprint.requests import Run
-from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
+from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.steps import On, Step
 from fournines.cluster.specs.compute_hardware import ComputeHardware, HugePages, by_compute, cpus_in
 from fournines.cluster.topology import Cluster
@@ -93,20 +94,15 @@ def _lacking(hardware: ComputeHardware, kernel: Kernel) -> Iterator[str]:
             yield f"it has no PCI device {device.id} for the alias {alias}"
 
 
-@dataclass(frozen=True, slots=True)
-class _HasHardware:
-    computes: Mapping[str, ComputeHardware]
-    problems: Callable[[ComputeHardware, Kernel], Iterator[str]]
+def _has_hardware(computes: Mapping[str, ComputeHardware],
+                  problems: Callable[[ComputeHardware, Kernel], Iterator[str]]) -> Predicate:
+    text = "the kernel has the hardware of the cluster file"
 
-    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        kernel = snapshot.value(node, PROBE)
-        if not isinstance(kernel, Kernel):
-            return Evaluation(None, f"{node}: {PROBE}: {kernel}", ((node, PROBE, str(kernel)),))
-        problems = "; ".join(self.problems(self.computes[node], kernel))
-        return Evaluation(not problems, f"{node}: {problems or self}", ((node, PROBE, str(kernel)),))
+    def judge(kernel: Kernel, node: str) -> Judgement:
+        found = "; ".join(problems(computes[node], kernel))
+        return Judgement(not found, found or text, seen=str(kernel))
 
-    def __str__(self) -> str:
-        return "the kernel has the hardware of the cluster file"
+    return Check(PROBE, Kernel, text, judge)
 
 
 def _computes(cluster: Cluster) -> dict[str, ComputeHardware]:
@@ -126,14 +122,14 @@ def steps(cluster: Cluster) -> Iterator[Step]:
     reserve = Step("compute: reserve huge pages", On.EACH,
                    {name: (Run(reserve_command(hardware.huge_pages), timeout_s=600.0),)
                     for name, hardware in computes.items() if hardware.huge_pages},
-                   "Nova counts them when it starts", unless=_HasHardware(computes, _unreserved),
-                   only_if=_HasHardware(computes, _short_of_memory),
+                   "Nova counts them when it starts", unless=_has_hardware(computes, _unreserved),
+                   only_if=_has_hardware(computes, _short_of_memory),
                    refusal="lower the count of huge_pages, or drain the compute first")
     if reserve.do:
         yield reserve
     if computes:
         yield precondition("compute: check CPUs, huge pages and the IOMMU", computes,
-                           _HasHardware(computes, _unprepared), why="instances that ask for them would fail",
+                           _has_hardware(computes, _unprepared), why="instances that ask for them would fail",
                            refusal=_REMEDY, needs=(reserve.name,) if reserve.do else ())
 
 
@@ -141,4 +137,5 @@ def invariants(cluster: Cluster) -> Iterator[Invariant]:
     """A warning, because other instances still run."""
     if computes := _computes(cluster):
         yield Invariant("every compute has the hardware of the cluster file",
-                        OnEvery(tuple(computes), _HasHardware(computes, _lacking)), _REMEDY, Severity.WARNING)
+                        OnEvery(tuple(computes), _has_hardware(computes, _lacking)), _REMEDY,
+                        Severity.WARNING)

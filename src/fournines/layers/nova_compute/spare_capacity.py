@@ -7,12 +7,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
-from dataclasses import dataclass
 from typing import Any
 
+from fournines.blueprint.check import Check
 from fournines.blueprint.contribution import Invariant
-from fournines.blueprint.predicate import Evaluation, FirstKnown
-from fournines.blueprint.snapshot import Snapshot
+from fournines.blueprint.predicate import FirstKnown
 from fournines.cluster.specs.compute_hardware import cpus_in
 from fournines.cluster.topology import COMPUTE, Cluster, Node
 from fournines.findings import Severity
@@ -53,40 +52,27 @@ def _sets(cluster: Cluster) -> dict[str, list[str]]:
     return sets
 
 
-@dataclass(frozen=True, slots=True, eq=False, repr=False)
-class _HasRoom:
-    cluster: Cluster
-    spec: ComputeSpec
-
-    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        rows = snapshot.value(node, USAGE)
-        if not isinstance(rows, list):
-            return Evaluation(None, f"{node}: {USAGE}: {rows}", ((node, USAGE, str(rows)),))
-        usage = {row[0].partition(".")[0]: dict(zip(USAGE_FIELDS, row, strict=True)) for row in rows}
-        shortages = "; ".join(self._shortages(usage))
-        return Evaluation(not shortages, shortages or NAME, ((node, USAGE, shortages),))
-
-    def _shortages(self, usage: Mapping[str, Mapping[str, Any]]) -> Iterator[str]:
-        amounts = {node.name: _amounts(self.cluster, self.spec, node, usage[node.name])
-                   for node in self.cluster.with_role(COMPUTE) if node.name in usage}
-        for title, members in _sets(self.cluster).items():
-            for resource in (_MEMORY, _CPUS):
-                used, free = {}, {}
-                for name in filter(amounts.__contains__, members):
-                    used[name], capacity = amounts[name][resource]
-                    takes_instances = (usage[name]["state"], usage[name]["status"]) == ("up", "enabled")
-                    free[name] = max(capacity - used[name], 0) if takes_instances else 0
-                share, largest = max(((used[name] + free[name], name) for name in used), default=(0, ""))
-                if share > (spare := sum(free.values())):
-                    yield (f"the instances of {largest} use {used[largest]:.0f} {resource}, and the rest of "
-                           f"{title} has {spare - free[largest]:.0f} free")
-
-    def __str__(self) -> str:
-        return NAME
+def _shortages(cluster: Cluster, spec: ComputeSpec, rows: list[list[Any]]) -> Iterator[str]:
+    usage = {row[0].partition(".")[0]: dict(zip(USAGE_FIELDS, row, strict=True)) for row in rows}
+    amounts = {node.name: _amounts(cluster, spec, node, usage[node.name])
+               for node in cluster.with_role(COMPUTE) if node.name in usage}
+    for title, members in _sets(cluster).items():
+        for resource in (_MEMORY, _CPUS):
+            used, free = {}, {}
+            for name in filter(amounts.__contains__, members):
+                used[name], capacity = amounts[name][resource]
+                takes_instances = (usage[name]["state"], usage[name]["status"]) == ("up", "enabled")
+                free[name] = max(capacity - used[name], 0) if takes_instances else 0
+            share, largest = max(((used[name] + free[name], name) for name in used), default=(0, ""))
+            if share > (spare := sum(free.values())):
+                yield (f"the instances of {largest} use {used[largest]:.0f} {resource}, and the rest of "
+                       f"{title} has {spare - free[largest]:.0f} free")
 
 
 def invariant(cluster: Cluster, spec: ComputeSpec) -> Invariant:
     """A warning, because nothing has failed yet."""
     controllers = tuple(node.name for node in cluster.controllers[:2])
-    return Invariant(NAME, FirstKnown(controllers, _HasRoom(cluster, spec)),
+    has_room = Check(USAGE, list, NAME, lambda rows, _node: "; ".join(_shortages(cluster, spec, rows)),
+                     names_node=False)
+    return Invariant(NAME, FirstKnown(controllers, has_room),
                      "add or resume a compute there, or shelve instances", Severity.WARNING)

@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
 from typing import Any
 
 from fournines.blueprint import replies
+from fournines.blueprint.check import Check, Judgement
 from fournines.blueprint.preconditions import precondition
-from fournines.blueprint.predicate import Evaluation
+from fournines.blueprint.predicate import Predicate
 from fournines.blueprint.requests import Run
-from fournines.blueprint.snapshot import Probe, Snapshot
+from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Step
 from fournines.cluster.topology import Cluster, Node
 from fournines.layers.ovn.chassis import BRIDGES
@@ -24,26 +24,24 @@ def parse_interfaces(links: Any) -> dict[str, str]:
     return {each["local"]: link["ifname"] for link in links for each in link.get("addr_info", ())}
 
 
-@dataclass(frozen=True, slots=True)
-class _Unshared:
-    """An interface that a bridge has already taken over passes, so that such a cluster can still change."""
+def _unshared(nodes: Mapping[str, tuple[Node, tuple[str, ...]]]) -> Predicate:
+    """``nodes`` has each node with its bridged networks. An interface that a bridge has already taken over
+    passes, so that such a cluster can still change."""
+    text = "each bridged network has its own interface"
 
-    nodes: Mapping[str, tuple[Node, tuple[str, ...]]]
-    """Each node with its bridged networks."""
-
-    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        found = snapshot.value(node, PROBE)
-        if not isinstance(found, dict):
-            return Evaluation(None, f"{node}: {PROBE}: {found}", ((node, PROBE, str(found)),))
-        own, bridged = self.nodes[node]
+    def judge(found: dict[str, str], node: str) -> Judgement:
+        own, bridged = nodes[node]
         interfaces = {network: found.get(str(address)) for network, address in own.addresses.items()}
-        shared = "; ".join(f"{name} has addresses of the networks {network} and {other}"
-                           for network in bridged if (name := interfaces[network]) and name not in BRIDGES
-                           for other in interfaces if other != network and interfaces[other] == name)
-        return Evaluation(not shared, f"{node}: {shared or self}", ((node, PROBE, shared),))
+        problems = []
+        for network in bridged:
+            name = interfaces[network]
+            if name and name not in BRIDGES:
+                problems += [f"{name} has addresses of the networks {network} and {other}"
+                             for other in interfaces if other != network and interfaces[other] == name]
+        shared = "; ".join(problems)
+        return Judgement(not shared, shared or text, seen=shared)
 
-    def __str__(self) -> str:
-        return "each bridged network has its own interface"
+    return Check(PROBE, dict, text, judge)
 
 
 def _bridged(cluster: Cluster) -> dict[str, tuple[Node, tuple[str, ...]]]:
@@ -61,6 +59,6 @@ def checks(cluster: Cluster) -> tuple[Step, ...]:
     """``check`` sees this only if the file names the interfaces."""
     nodes = _bridged(cluster)
     return (precondition("ovn: check that bridged networks have their own interfaces", tuple(nodes),
-                         _Unshared(nodes), why="all addresses of the interface would move, VIPs included",
+                         _unshared(nodes), why="all addresses of the interface would move, VIPs included",
                          refusal="give the bridged network an interface or a VLAN interface of its own"),
             ) if nodes else ()

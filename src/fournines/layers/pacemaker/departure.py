@@ -29,7 +29,7 @@ def forget(site: Site, departure: Departure) -> Work:
     if not departure.returns and len(site.controllers) <= _PAIR:
         raise Refused(f"Corosync counts votes differently without {names}, and cannot change that while it "
                       "runs", hint="keep at least three controllers, or replace the node instead")
-    works = All((health.QUORATE, health.Online(), Fact(PACEMAKER, "dc", Test.NE, "")))
+    works = All((health.QUORATE, health.online(), Fact(PACEMAKER, "dc", Test.NE, "")))
     requires = [Invariant(f"Pacemaker has quorum without {names}", OnEvery(staying, works), _no_quorum(site)),
                 *(Invariant(f"Pacemaker knows that the former {name} is off",
                             OnAny(staying, Fact(PACEMAKER, f"nodes.{name}", Test.EQ, "offline")),

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 
 from fournines.blueprint import replies
+from fournines.blueprint.check import Check, Judgement
 from fournines.blueprint.constraints import primitives_of, together
 from fournines.blueprint.contribution import Invariant, Members, SelfTest, Singleton
 from fournines.blueprint.predicate import (
@@ -20,7 +21,7 @@ from fournines.blueprint.predicate import (
 )
 from fournines.blueprint.requests import FileFacts, Run
 from fournines.blueprint.resources import RESOURCES, Resources, Runs, promoted_on_one, runs_on_one
-from fournines.blueprint.snapshot import Absent, Gone, Probe, Snapshot
+from fournines.blueprint.snapshot import Probe, Snapshot
 from fournines.findings import Severity
 from fournines.layers.common.layer import Site
 from fournines.layers.pacemaker import (
@@ -77,105 +78,61 @@ def probes(site: Site, desired: str) -> tuple[Probe, ...]:
     )
 
 
-@dataclass(frozen=True, slots=True)
-class Online:
+def online(*, none_lost: bool = False) -> Predicate:
     """The node sees itself online. With ``none_lost``, it also sees no unclean node."""
-
-    none_lost: bool = False
-
-    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        seen = snapshot.value(node, PACEMAKER)
-        if isinstance(seen, Absent | Gone) or not isinstance(seen, answers.Pacemaker):
-            return Evaluation(None, f"{node}: {PACEMAKER}: {seen}", ((node, PACEMAKER, str(seen)),))
-        state = seen.nodes.get(node, "not a member")
-        lost = [name for name, each in seen.nodes.items() if self.none_lost and each == "unclean"]
-        consulted = ((node, PACEMAKER, f"{state}, lost: {', '.join(lost) or 'none'}"),)
+    def judge(cluster: answers.Pacemaker, node: str) -> Judgement:
+        state = cluster.nodes.get(node, "not a member")
+        lost = ", ".join(name for name, each in cluster.nodes.items() if none_lost and each == "unclean")
+        seen = f"{state}, lost: {lost or 'none'}"
         if lost:
-            return Evaluation(False, f"{node}: {', '.join(lost)} is lost and not yet fenced", consulted)
-        return Evaluation(state == "online", f"{node}: is {state} in the cluster", consulted)
+            return Judgement(False, f"{lost} is lost and not yet fenced", seen)
+        return Judgement(state == "online", f"is {state} in the cluster", seen)
 
-    def __str__(self) -> str:
-        return "Pacemaker has it online" + (" and no node is unclean" if self.none_lost else "")
-
-
-@dataclass(frozen=True, slots=True)
-class Manages:
-    """Neither the cluster nor a resource is in maintenance or unmanaged. The reasons omit the node's name,
-    because they apply to the whole cluster."""
-
-    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        seen = snapshot.value(node, PACEMAKER)
-        if not isinstance(seen, answers.Pacemaker):
-            return Evaluation(None, f"{node}: {PACEMAKER}: {seen}", ((node, PACEMAKER, str(seen)),))
-        because = ("the cluster property maintenance-mode is true, so nothing is "
-                   "recovered" if seen.maintenance
-                   else f"Pacemaker does not manage {', '.join(seen.unmanaged)}" if seen.unmanaged
-                   else "Pacemaker manages every resource")
-        return Evaluation(not seen.maintenance and not seen.unmanaged, because, ((node, PACEMAKER, because),))
-
-    def __str__(self) -> str:
-        return "Pacemaker manages all its resources"
+    text = "Pacemaker has it online" + (" and no node is unclean" if none_lost else "")
+    return Check(PACEMAKER, answers.Pacemaker, text, judge)
 
 
-@dataclass(frozen=True, slots=True)
-class Controls:
-    """The node is Pacemaker's designated controller (DC)."""
-
-    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        seen = snapshot.value(node, PACEMAKER)
-        if not isinstance(seen, answers.Pacemaker):
-            return Evaluation(None, f"{node}: {PACEMAKER}: {seen}", ((node, PACEMAKER, str(seen)),))
-        return Evaluation(seen.dc == node, f"{node}: the DC is {seen.dc or 'not elected'}",
-                          ((node, PACEMAKER, seen.dc),))
-
-    def __str__(self) -> str:
-        return "it is Pacemaker's DC"
+def _is_managed(cluster: answers.Pacemaker, _node: str) -> str | Judgement:
+    if cluster.maintenance:
+        return "the cluster property maintenance-mode is true, so nothing is recovered"
+    if cluster.unmanaged:
+        return f"Pacemaker does not manage {', '.join(cluster.unmanaged)}"
+    return Judgement(True, "Pacemaker manages every resource")
 
 
-@dataclass(frozen=True, slots=True)
-class AsDesired:
+def _is_dc(cluster: answers.Pacemaker, node: str) -> Judgement:
+    return Judgement(cluster.dc == node, f"the DC is {cluster.dc or 'not elected'}", seen=cluster.dc)
+
+
+MANAGES = Check(PACEMAKER, answers.Pacemaker, "Pacemaker manages all its resources", _is_managed,
+                names_node=False)
+IS_DC = Check(PACEMAKER, answers.Pacemaker, "it is Pacemaker's DC", _is_dc)
+
+
+def as_desired(which: str) -> Predicate:
     """The running configuration is the desired one, ``early`` or ``whole``. If not, the reason lists the
     differences and what Pacemaker would do."""
+    text = "Pacemaker's configuration is up to date"
 
-    which: str
+    def judge(difference: answers.Difference, _node: str) -> Judgement:
+        if not (changes := difference.of(which)):
+            return Judgement(True, text, seen="up to date")
+        listed, preview = ", ".join(changes), ", ".join(difference.preview) or "nothing"
+        return Judgement(False, f"{listed}; Pacemaker would: {preview}", seen=listed)
 
-    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        seen = snapshot.value(node, CONFIGURATION)
-        if not isinstance(seen, answers.Difference):
-            return Evaluation(None, f"{node}: {CONFIGURATION}: {seen}", ((node, CONFIGURATION, str(seen)),))
-        changes = seen.of(self.which)
-        if not changes:
-            return Evaluation(True, f"{node}: Pacemaker's configuration is up to date",
-                              ((node, CONFIGURATION, "up to date"),))
-        preview = ", ".join(seen.preview) or "nothing"
-        return Evaluation(False, f"{node}: {', '.join(changes)}; Pacemaker would: {preview}",
-                          ((node, CONFIGURATION, ", ".join(changes)),))
-
-    def __str__(self) -> str:
-        return "Pacemaker's configuration is up to date"
+    return Check(CONFIGURATION, answers.Difference, text, judge)
 
 
-@dataclass(frozen=True, slots=True)
-class Proven:
-    """The node has tested every device that it may use, with the current parameters."""
+def has_tested(digests: dict[str, str], against: dict[str, str]) -> Predicate:
+    """The node has tested every device that it may use, with the current parameters.
 
-    digests: dict[str, str]
-    """The digest of the parameters, by device."""
-    against: dict[str, str] = field(default_factory=dict)
-    """The target node, by device."""
+    ``digests`` has the digest of each device's parameters, and ``against`` its target node."""
+    def problem(tests: answers.SelfTests, node: str) -> str:
+        missing = [name for name, digest in digests.items()
+                   if against[name] != node and tests.digests.get(name) != digest]
+        return f"has not tested {', '.join(missing)} yet" if missing else ""
 
-    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        seen = snapshot.value(node, FENCING)
-        if not isinstance(seen, answers.SelfTests):
-            return Evaluation(None, f"{node}: {FENCING}: {seen}", ((node, FENCING, str(seen)),))
-        missing = [name for name, digest in self.digests.items()
-                   if self.against[name] != node and seen.digests.get(name) != digest]
-        because = (f"has not tested {', '.join(missing)} yet" if missing
-                   else "every fencing device passed its test")
-        return Evaluation(not missing, f"{node}: {because}", ((node, FENCING, because),))
-
-    def __str__(self) -> str:
-        return "every fencing device passed its test"
+    return Check(FENCING, answers.SelfTests, "every fencing device passed its test", problem)
 
 
 @dataclass(frozen=True, slots=True)
@@ -188,7 +145,7 @@ class Voting:
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         if node == self.arbitrator:
             return OnAny(self.members, arbitrator.VOTED).evaluate(snapshot, node)
-        return All((QUORATE, Online())).evaluate(snapshot, node)
+        return All((QUORATE, online())).evaluate(snapshot, node)
 
     def __str__(self) -> str:
         return f"it has quorum and is online; {self.arbitrator}: a member has its vote"
@@ -203,7 +160,7 @@ def linked(site: Site) -> Predicate:
 
 def healthy(site: Site) -> Predicate:
     """What must hold on every other member before one is restarted."""
-    return All((QUORATE, Online(none_lost=True), linked(site), arbitrator.SPARE))
+    return All((QUORATE, online(none_lost=True), linked(site), arbitrator.SPARE))
 
 
 def members(site: Site) -> Members:
@@ -211,7 +168,7 @@ def members(site: Site) -> Members:
     voters, name = site.controllers, arbitrator.name_of(site.cluster)
     if name:
         return Members("membership", Voting(name, voters), (*voters, name), needs=(len(voters) + 1) // 2 + 1)
-    return Members("membership", All((QUORATE, Online())), voters,
+    return Members("membership", All((QUORATE, online())), voters,
                    needs=1 if len(voters) == 2 else len(voters) // 2 + 1)
 
 
@@ -229,7 +186,7 @@ def _agreement(names: tuple[str, ...]) -> tuple[Invariant, ...]:
     """Members that disagree on either would each act for the whole cluster."""
     remedy = "compare crm_mon -1 on all members; restart Pacemaker on the one that differs from the majority"
     return (Invariant("all members name the same designated controller",
-                      All((Agree(names, PACEMAKER, "dc"), OnAny(names, Controls()))), remedy),
+                      All((Agree(names, PACEMAKER, "dc"), OnAny(names, IS_DC))), remedy),
             Invariant("all members have the same Pacemaker configuration",
                       Agree(names, CONFIGURATION, "digest"), remedy))
 
@@ -250,7 +207,7 @@ def invariants(site: Site) -> tuple[Invariant, ...]:
     devices = fencing.devices(site.cluster)
     forget = f"find the cause in {log}; then: crm_resource --cleanup"
     return (
-        Invariant("every member is online in the cluster", OnEvery(names, Online(none_lost=True)),
+        Invariant("every member is online in the cluster", OnEvery(names, online(none_lost=True)),
                   f"see {log} on it; for a node in standby: crm node online NAME", needs_all=True),
         Invariant("every member has quorum", OnEvery(names, QUORATE),
                   "bring members back until a majority is connected; see corosync-quorumtool -s"),
@@ -260,7 +217,7 @@ def invariants(site: Site) -> tuple[Invariant, ...]:
         *arbitrator.invariants(site),
         *watchdog.invariants(site),
         *reach.invariants(site, forget),
-        Invariant("Pacemaker manages all its resources", OnEvery(names, Manages()),
+        Invariant("Pacemaker manages all its resources", OnEvery(names, MANAGES),
                   "end maintenance of the cluster with crm_attribute --name maintenance-mode --delete, of a "
                   "resource with crm_resource --resource NAME --meta --delete-parameter is-managed (or "
                   "maintenance), of a node with crm node ready NAME; unblock a resource with crm_resource "
@@ -276,7 +233,7 @@ def invariants(site: Site) -> tuple[Invariant, ...]:
                     f"{each.name}", needs_all=True) for each in devices),
         Invariant("every member has tested the fencing devices that it may use", proven(site, names),
                   "make it reachable from the node's management network, then: fournines apply"),
-        Invariant("Pacemaker's configuration matches the cluster file", OnAny(names, AsDesired("whole")),
+        Invariant("Pacemaker's configuration matches the cluster file", OnAny(names, as_desired("whole")),
                   "fournines plan shows the differences, and fournines apply loads the configuration"),
         Invariant("crm_verify accepts Pacemaker's configuration", OnEvery(names, Fact(VERIFIED, "clean")),
                   "see crm_verify --live-check -V"),
@@ -288,7 +245,7 @@ def invariants(site: Site) -> tuple[Invariant, ...]:
 def proven(site: Site, names: tuple[str, ...]) -> Predicate:
     """Every member has tested all devices."""
     found = fencing.devices(site.cluster)
-    return OnEvery(names, Proven(fencing.digests(site), {each.name: each.node for each in found}))
+    return OnEvery(names, has_tested(fencing.digests(site), {each.name: each.node for each in found}))
 
 
 def self_tests(site: Site) -> tuple[SelfTest, ...]:
@@ -308,7 +265,7 @@ def singletons(site: Site) -> tuple[Singleton, ...]:
     held = {each.id: f"vip {each.id.removeprefix('p_ip_')}"
             for each in configuration.addresses(site).primitives}
     return (
-        Singleton("controller of Pacemaker", Controls(), names),
+        Singleton("controller of Pacemaker", IS_DC, names),
         *(Singleton(f"promoted {each.id}", Runs(primitives_of(asked, each.of)[0], names, "Promoted"), names)
           for each in asked.clones if each.promotable),
         *(Singleton(f"group {each.id}", All(tuple(Runs(member, names) for member in each.members)), names)

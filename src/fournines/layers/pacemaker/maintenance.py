@@ -2,16 +2,14 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
+from fournines.blueprint.check import Check, Judgement
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.drained import InService
 from fournines.blueprint.operation import Work
 from fournines.blueprint.preconditions import precondition
-from fournines.blueprint.predicate import All, Evaluation, Fact, OnAny, Test
+from fournines.blueprint.predicate import All, Fact, OnAny, Test
 from fournines.blueprint.requests import Run
 from fournines.blueprint.resources import RESOURCES, Placements
-from fournines.blueprint.snapshot import Snapshot
 from fournines.blueprint.steps import Gate, On, Step
 from fournines.layers.common.layer import Site
 from fournines.layers.pacemaker import configuration, health
@@ -20,19 +18,12 @@ from fournines.layers.pacemaker.answers import PACEMAKER
 _MOVED_S = 600.0
 
 
-@dataclass(frozen=True, slots=True)
-class RunsNothing:
-    """Pacemaker has no resource active on the node."""
+def _runs_nothing(placements: Placements, node: str) -> Judgement:
+    active = ", ".join(each.resource for each in placements.placed if each.node == node)
+    return Judgement(not active, f"runs {active or 'no resource'}", seen=active)
 
-    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        seen = snapshot.value(node, RESOURCES)
-        if not isinstance(seen, Placements):
-            return Evaluation(None, f"{node}: {RESOURCES}: {seen}", ((node, RESOURCES, str(seen)),))
-        active = ", ".join(each.resource for each in seen.placed if each.node == node)
-        return Evaluation(not active, f"{node}: runs {active or 'no resource'}", ((node, RESOURCES, active),))
 
-    def __str__(self) -> str:
-        return "it runs no resource"
+_RUNS_NOTHING = Check(RESOURCES, Placements, "it runs no resource", _runs_nothing)
 
 
 def none_drained(site: Site) -> Step:
@@ -47,7 +38,7 @@ def drain(site: Site, node: str) -> Work:
     if node not in site.controllers:
         return Work()
     asked = site.exchange.resources + site.exchange.service_resources + configuration.addresses(site)
-    moved = All((Fact(PACEMAKER, f"nodes.{node}", desired="standby"), RunsNothing(),
+    moved = All((Fact(PACEMAKER, f"nodes.{node}", desired="standby"), _RUNS_NOTHING,
                  *health.settled(asked, site.controllers)))
     step = Step("membership: put the node in standby", On.EACH,
                 {node: (Run(("crm_standby", "--node", node, "--update", "on")),)},
@@ -56,7 +47,7 @@ def drain(site: Site, node: str) -> Work:
                 until=Gate(moved, _MOVED_S))
     return Work((step,), requires=(
         Invariant("Pacemaker can move every resource",
-                  OnAny((node,), All((health.Manages(), Fact(PACEMAKER, "barred", Test.EQ, ())))),
+                  OnAny((node,), All((health.MANAGES, Fact(PACEMAKER, "barred", Test.EQ, ())))),
                   "see fournines verify"),))
 
 
@@ -66,6 +57,6 @@ def resume(site: Site, node: str) -> Work:
         return Work()
     return Work((Step("membership: bring the node online", On.EACH,
                       {node: (Run(("crm_standby", "--node", node, "--delete")),)},
-                      why="it may run resources again", unless=health.Online(), only_if=health.QUORATE,
+                      why="it may run resources again", unless=health.online(), only_if=health.QUORATE,
                       refusal="start Pacemaker there: systemctl start pacemaker",
-                      until=Gate(health.Online(), _MOVED_S)),))
+                      until=Gate(health.online(), _MOVED_S)),))

@@ -12,9 +12,10 @@ import re
 from dataclasses import dataclass
 
 from fournines.blueprint import replies
-from fournines.blueprint.predicate import All, Evaluation, Fact, Not, Predicate, Surely, Test
+from fournines.blueprint.check import Check, Judgement
+from fournines.blueprint.predicate import All, Fact, Not, Predicate, Surely, Test
 from fournines.blueprint.requests import JsonValue, Run
-from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
+from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.steps import Gate, LiveChange, On, Step
 from fournines.layers.common.layer import Site
 from fournines.layers.pacemaker import arbitrator, artifacts
@@ -85,30 +86,22 @@ def _with_ids(site: Site, script: str) -> Run:
     return Run(("sh", "-c", script, "sh", *ids))
 
 
-@dataclass(frozen=True, slots=True)
-class OnlyMembersDiffer:
-    """The running Corosync differs from ``desired``, and only in nodes that are not connected."""
+def _only_members_differ(desired: Nodelist, joining: frozenset[str], new_arbitrator: bool) -> Predicate:
+    """The running Corosync differs from ``desired``, and only in nodes that are not connected.
 
-    desired: Nodelist
-    joining: frozenset[str]
-    new_arbitrator: bool
-    """The arbitrator was reinstalled, so its vote is not counted on now."""
+    With ``new_arbitrator``, the arbitrator was reinstalled, so its vote is not counted on now."""
+    def judge(running: Nodelist, _node: str) -> Judgement:
+        changed = sorted({name for _, name, _, _ in running.nodes ^ desired.nodes})
+        moved = running.arbitrator != desired.arbitrator
+        if moved:
+            changed.append("the arbitrator")
+        dropped = {entry[0] for entry in running.nodes if entry not in desired.nodes or entry[1] in joining}
+        applies = (bool(changed) and running.rest == desired.rest and not dropped & running.connected
+                   and (new_arbitrator or not moved))
+        said = ", ".join(changed) or "no node"
+        return Judgement(applies, f"Corosync's list of nodes differs for {said}", seen=said)
 
-    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        seen, desired = snapshot.value(node, RUNNING), self.desired
-        if not isinstance(seen, Nodelist):
-            return Evaluation(None, f"{node}: {RUNNING}: {seen}", ((node, RUNNING, str(seen)),))
-        changed = sorted({name for _, name, _, _ in seen.nodes ^ desired.nodes})
-        moved = seen.arbitrator != desired.arbitrator
-        dropped = {entry[0] for entry in seen.nodes if entry not in desired.nodes or entry[1] in self.joining}
-        applies = (bool(changed or moved) and seen.rest == desired.rest and not dropped & seen.connected
-                   and (self.new_arbitrator or not moved))
-        said = ", ".join([*changed, *(["the arbitrator"] if moved else [])]) or "no node"
-        return Evaluation(applies, f"{node}: Corosync's list of nodes differs for {said}",
-                          ((node, RUNNING, said),))
-
-    def __str__(self) -> str:
-        return "only nodes that are not connected have changed"
+    return Check(RUNNING, Nodelist, "only nodes that are not connected have changed", judge)
 
 
 def desired_nodelist(site: Site) -> Nodelist:
@@ -124,7 +117,7 @@ def live_change(site: Site) -> LiveChange:
     """For the service of Corosync."""
     new_arbitrator = not site.joining.isdisjoint(arbitrator.nodes(site))
     interim = artifacts.corosync_text(site, without=site.joining)
-    applies = OnlyMembersDiffer(desired_nodelist(site), site.joining, new_arbitrator)
+    applies = _only_members_differ(desired_nodelist(site), site.joining, new_arbitrator)
     return LiveChange(artifacts.COROSYNC, applies,
                       (Run(("sh", "-c", _RELOAD, "sh", artifacts.COROSYNC), stdin=interim),),
                       "only its list of nodes changes, which needs no restart", Gate(_loaded(site), _SEEN_S))

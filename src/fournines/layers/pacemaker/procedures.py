@@ -55,10 +55,10 @@ def services(site: Site) -> tuple[Service, ...]:
                        *arbitrator.needed_by_corosync(site)),
                 live_change=nodelist.live_change(site), starts_last=new,
                 # If Pacemaker is restarted again while it joins, it needs minutes to rejoin.
-                dependents=((artifacts.PACEMAKER_UNIT, health.Online()),),
+                dependents=((artifacts.PACEMAKER_UNIT, health.online()),),
                 before_last=(nodelist.PURGE, loaded)),
         Service(artifacts.PACEMAKER_UNIT, names, (*artifacts.PACEMAKER_FILES, *cached),
-                Gate(All((health.QUORATE, health.Online())), _READY_S), others_ok=others,
+                Gate(All((health.QUORATE, health.online())), _READY_S), others_ok=others,
                 needs=(TEST_FENCING, SEED, restart_of("membership", artifacts.COROSYNC_UNIT),
                        *site.exchange.before_pacemaker), starts_last=new, before_last=(units.JOIN_COROSYNC,)),
     )
@@ -76,7 +76,7 @@ def desired(site: Site) -> str:
 
 def preparing(site: Site) -> tuple[Step, ...]:
     """What precedes the layer's files, because a stopped member gets its new files at once."""
-    return watchdog.lengthening(site, OnEvery(site.controllers, All((health.QUORATE, health.Online()))))
+    return watchdog.lengthening(site, OnEvery(site.controllers, All((health.QUORATE, health.online()))))
 
 
 def steps(site: Site) -> tuple[Step, ...]:
@@ -92,7 +92,7 @@ def steps(site: Site) -> tuple[Step, ...]:
               authkey.step(site), _seed(site),
               nodelist.purge(site, (restart_of("membership", artifacts.COROSYNC_UNIT),)),
               *watchdog.disarming(site, OnOthers(site.controllers, health.healthy(site)), Gate(
-                  All((*_joined(site), health.Online())), _READY_S)))
+                  All((*_joined(site), health.online())), _READY_S)))
     if not exchange.service_resources:
         return (*before, first)
     return (*before, first,
@@ -127,7 +127,7 @@ def _try_fencing(site: Site) -> Step:
     return Step(TEST_FENCING, On.EACH, {name: (ask,) for name in names},
                 why="an untested device cannot be relied on, so every member first queries the power status "
                     "of every other",
-                unless=health.Proven(digests, {each.name: each.node for each in found}))
+                unless=health.has_tested(digests, {each.name: each.node for each in found}))
 
 
 def _load(site: Site, name: str, which: str, asked: Resources, needs: tuple[str, ...]) -> Step:
@@ -138,8 +138,8 @@ def _load(site: Site, name: str, which: str, asked: Resources, needs: tuple[str,
                 {node: (Run((artifacts.LOAD_SCRIPT, "load", which), stdin=desired(site), timeout_s=120.0),)
                  for node in names},
                 why="the configuration is validated by Pacemaker and loaded in one transaction",
-                unless=health.AsDesired(which), only_if=All((health.QUORATE, elected, health.Manages())),
+                unless=health.as_desired(which), only_if=All((health.QUORATE, elected, health.MANAGES)),
                 refusal="nothing was changed. Bring members back until they have quorum and a DC (fournines "
                         "status), end any maintenance mode, then apply again",
-                until=Gate(All((OnAny(names, health.AsDesired(which)),
+                until=Gate(All((OnAny(names, health.as_desired(which)),
                                 *health.settled(asked, site.established))), _SETTLED_S), needs=needs)

@@ -11,11 +11,11 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from fournines.blueprint import replies
+from fournines.blueprint.check import Check, Judgement
 from fournines.blueprint.contribution import Invariant, Members
 from fournines.blueprint.predicate import (
     All,
     Either,
-    Evaluation,
     Fact,
     Not,
     OnAny,
@@ -28,7 +28,7 @@ from fournines.blueprint.predicate import (
 )
 from fournines.blueprint.requests import Run, TcpConnect
 from fournines.blueprint.scripts import source
-from fournines.blueprint.snapshot import Probe, Snapshot
+from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.unit_active import active
 from fournines.layers.common.layer import Site
 from fournines.layers.rabbitmq.artifacts import (
@@ -142,32 +142,26 @@ _FORCE_BOOT = ("If all remaining brokers wait for Mnesia tables because one is p
                "force_boot, systemctl start rabbitmq-server")
 
 
-@dataclass(frozen=True, slots=True)
-class Complete:
-    """Every quorum queue has its full number of replicas. Each broker knows all queues."""
+def _is_complete(broker: Broker, _node: str) -> Judgement:
+    seen = str(broker.incomplete)
+    if broker.incomplete:
+        named = ", ".join(broker.incomplete)
+        return Judgement(False, f"quorum queues with too few replicas: {named} ({_GROW})", seen)
+    return Judgement(True, str(COMPLETE), seen)
 
-    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        fact = Fact(BROKER, "incomplete", desired=())
-        inner = fact.evaluate(snapshot, node)
-        if inner.truth is not False:
-            return inner
-        few = fact.seen(snapshot, node)
-        named = ", ".join(map(str, few)) if isinstance(few, tuple) else few
-        return Evaluation(False, f"{node}: quorum queues with too few replicas: {named} ({_GROW})",
-                          inner.consulted)
 
-    def __str__(self) -> str:
-        return "every quorum queue has all its replicas"
+COMPLETE = Check(BROKER, Broker, "every quorum queue has all its replicas", _is_complete, fact="incomplete")
+"""Each broker knows all queues."""
 
 
 def complete(site: Site) -> Predicate:
     """Every broker reports ``Complete``."""
-    return OnEvery(site.controllers, Complete())
+    return OnEvery(site.controllers, COMPLETE)
 
 
 def complete_as_can_be(site: Site) -> Predicate:
     """No broker reports a missing replica, or a broker is not ready and so cannot take a replica."""
-    return Either((OnEvery(site.controllers, unless_false(Complete())),
+    return Either((OnEvery(site.controllers, unless_false(COMPLETE)),
                    OnAny(site.controllers, Not(Surely(SERVES)))))
 
 
@@ -180,7 +174,7 @@ def others_enough(site: Site) -> Predicate:
     """The other brokers are healthy, and stopping this one costs no queue its majority: all replicas exist,
     or this broker is known not to be ready."""
     return All((OnOthers(site.controllers, healthy(site)),
-                Either((OnOthers(site.controllers, Complete()),
+                Either((OnOthers(site.controllers, COMPLETE),
                         Surely(Fact(BROKER, "state", Test.NE, "ready"))))))
 
 

@@ -61,7 +61,7 @@ def drain(site: Site, node: str) -> Work:
                until=Gate(done, _MOVED_S), needs=(at_start.name,))
     replicated = Invariant(
         f"every quorum queue keeps its majority without {node}",
-        Either((OnAny(site.controllers, health.Complete()), OnAny((node,), _STOPPED))),
+        Either((OnAny(site.controllers, health.COMPLETE), OnAny((node,), _STOPPED))),
         "fournines apply adds the missing replicas")
     return Work((at_start, now), _probes(site, node), (replicated,))
 

@@ -15,7 +15,7 @@ def _step(site: Site, correction: Correction) -> Step:
     return Step(f"api: correct {correction.what}", On.FIRST,
                 dict.fromkeys(site.controllers, (facts.sql(correction.statement),)),
                 "an earlier version of the work watchdog or of repair has left them so",
-                unless=unless_false(FirstKnown(site.controllers, facts.Undamaged(correction.what))),
+                unless=unless_false(FirstKnown(site.controllers, facts.undamaged(correction.what))),
                 only_if=Answers(facts.PROBE), refusal="the database does not answer; see fournines status")
 
 

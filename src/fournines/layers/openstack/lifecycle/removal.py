@@ -4,12 +4,11 @@ from __future__ import annotations
 
 import json
 from collections.abc import Sequence
-from dataclasses import dataclass
 
+from fournines.blueprint.check import Check
 from fournines.blueprint.operation import Work
-from fournines.blueprint.predicate import Evaluation, OnAny
+from fournines.blueprint.predicate import OnAny, Predicate
 from fournines.blueprint.scripts import run_once
-from fournines.blueprint.snapshot import Snapshot
 from fournines.blueprint.steps import Gate, On, Step
 from fournines.cluster.topology import Cluster
 from fournines.layers.common.layer import Site
@@ -21,24 +20,17 @@ from fournines.layers.openstack.services.keystone import records
 UNLIST = "api: take removed services out of the catalog"
 
 
-@dataclass(frozen=True, slots=True)
-class Unlisted:
+def unlisted(entries: tuple[tuple[str, str], ...]) -> Predicate:
     """The catalog has no endpoint for these pairs of service type and region."""
+    def problem(found: health.Records, _node: str) -> str:
+        left = []
+        for kind, region in entries:
+            prefixes = tuple(f"{kind} {interface} {region} " for interface in records.INTERFACES)
+            if any(endpoint.startswith(prefixes) for endpoint in found.endpoints):
+                left.append(kind)
+        return f"the catalog has {', '.join(left)}" if left else ""
 
-    entries: tuple[tuple[str, str], ...]
-
-    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        found = snapshot.value(node, records.FACTS)
-        if not isinstance(found, health.Records):
-            return Evaluation(None, f"{node}: {records.FACTS}: {found}", ((node, records.FACTS, str(found)),))
-        left = ", ".join(kind for kind, region in self.entries if any(
-            each.startswith(f"{kind} {interface} {region} ")
-            for each in found.endpoints for interface in records.INTERFACES))
-        because = f"the catalog has {left}" if left else str(self)
-        return Evaluation(not left, f"{node}: {because}", ((node, f"{records.FACTS}.removed", because),))
-
-    def __str__(self) -> str:
-        return "the catalog has no removed service"
+    return Check(records.FACTS, health.Records, "the catalog has no removed service", problem, fact="removed")
 
 
 def _entries(cluster: Cluster) -> list[tuple[str, str]]:
@@ -52,7 +44,7 @@ def after_change(site: Site, former: Sequence[Cluster]) -> Work:
     kinds = {kind for kind, _ in _entries(site.cluster)}
     entries = tuple(dict.fromkeys(each for cluster in former for each in _entries(cluster)
                                   if each[0] not in kinds))
-    gone = OnAny(site.controllers, Unlisted(entries))
+    gone = OnAny(site.controllers, unlisted(entries))
     requests = {node.name: run_once("openstack", "unlist_services.py", stdin=json.dumps(
         {"login": cloud.login(site, node), "entries": entries})) for node in site.cluster.controllers}
     work = Work((Step(UNLIST, On.FIRST, requests, "clients would still find them", unless=gone,

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import json
 import re
-from abc import ABC, abstractmethod
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
 from fournines.blueprint import replies
+from fournines.blueprint.check import Check, Judgement
 from fournines.blueprint.contribution import Invariant, StuckResource
-from fournines.blueprint.predicate import Evaluation, FirstKnown
+from fournines.blueprint.predicate import FirstKnown, Predicate
 from fournines.blueprint.replies import Completed
 from fournines.blueprint.requests import Run
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
@@ -141,51 +141,36 @@ def stuck_resources(snapshot: Snapshot) -> tuple[StuckResource, ...]:
     return facts.stuck if facts else ()
 
 
-class AboutWork(ABC):
-    """A condition that holds unless ``problem`` finds something in the probe's value."""
+def about_work(text: str, problem: Callable[[WorkFacts], str]) -> Predicate:
+    """A condition that holds unless ``problem`` finds something in the probe's value. Only its truth is
+    consulted, because jobs come and go while a plan is saved."""
+    def judge(facts: WorkFacts, _node: str) -> Judgement:
+        found = problem(facts)
+        return Judgement(not found, found or text, seen=str(not found))
 
-    @abstractmethod
-    def problem(self, facts: WorkFacts) -> str:
-        """Why the condition does not hold, or an empty string."""
-
-    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        facts = snapshot.value(node, PROBE)
-        if not isinstance(facts, WorkFacts):
-            return Evaluation(None, f"{node}: {PROBE}: {facts}", ((node, PROBE, str(facts)),))
-        problem = self.problem(facts)
-        return Evaluation(not problem, problem or str(self), ((node, f"{PROBE}.{self}", str(not problem)),))
+    return Check(PROBE, WorkFacts, text, judge, fact=text, names_node=False)
 
 
-@dataclass(frozen=True, slots=True)
-class NothingStuck(AboutWork):
-    """No resource has been in a transitional state for too long."""
-
-    resource: str = ""
-    """The ID of the only one that counts, if any."""
-
-    def problem(self, facts: WorkFacts) -> str:
-        stuck = [resource for resource in facts.stuck if self.resource in ("", resource.id)]
+def nothing_stuck(only: str = "") -> Predicate:
+    """No resource, or not the one with the ID ``only``, has been in a transitional state for too long."""
+    def problem(facts: WorkFacts) -> str:
+        stuck = [resource for resource in facts.stuck if only in ("", resource.id)]
         more = [f"and {len(stuck) - _NAMED} more"] if len(stuck) > _NAMED else []
         return "; ".join((*map(str, stuck[:_NAMED]), *more))
 
-    def __str__(self) -> str:
-        return f"{self.resource} is not stuck" if self.resource else "no tenant's resource is stuck"
+    return about_work(f"{only} is not stuck" if only else "no tenant's resource is stuck", problem)
 
 
-@dataclass(frozen=True, slots=True)
-class Undamaged(AboutWork):
+NothingStuck = nothing_stuck   # for operations/repair.py
+
+
+def undamaged(what: str) -> Predicate:
     """One correction has no rows to change."""
-
-    what: str
-
-    def problem(self, facts: WorkFacts) -> str:
-        return f"there are {self.what}" if self.what in facts.damaged else ""
-
-    def __str__(self) -> str:
-        return f"there are no {self.what}"
+    return about_work(f"there are no {what}",
+                      lambda facts: f"there are {what}" if what in facts.damaged else "")
 
 
 def invariant(site: Site) -> Invariant:
     """A warning, because one tenant's resource must not block the maintenance of the cloud."""
-    return Invariant(str(NothingStuck()), FirstKnown(site.controllers, NothingStuck()),
+    return Invariant(str(nothing_stuck()), FirstKnown(site.controllers, nothing_stuck()),
                      "fournines repair --dry-run shows what can be done", Severity.WARNING)

@@ -6,11 +6,9 @@ takes its requests from a queue that it shares with its peers, so only its stop 
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
 from fournines.blueprint.contribution import Contribution, Invariant
 from fournines.blueprint.operation import Work
-from fournines.blueprint.predicate import Answers, FirstKnown, unless_false
+from fournines.blueprint.predicate import Answers, FirstKnown, Predicate, unless_false
 from fournines.blueprint.requests import Request, Run
 from fournines.blueprint.steps import Gate, On, Pause, Step, start_of
 from fournines.cluster.topology import COMPUTE
@@ -21,7 +19,7 @@ from fournines.layers.openstack.services.cinder.work import BACKUP_UNIT
 from fournines.layers.openstack.services.nova import nova_host
 from fournines.layers.openstack.services.nova.work import COMPUTE_UNIT
 from fournines.layers.openstack.tenant_work import facts, watchdog
-from fournines.layers.openstack.tenant_work.facts import AboutWork, WorkFacts
+from fournines.layers.openstack.tenant_work.facts import WorkFacts, about_work
 from fournines.on_node.openstack.nova_host import HELD, REASON
 
 FINISH_S = 3600.0
@@ -30,51 +28,34 @@ _DIVERT_S = 120.0
 _NO_ANSWER = "the database does not answer; see fournines verify"
 
 
-@dataclass(frozen=True, slots=True)
-class Idle(AboutWork):
+def idle(units: tuple[str, ...], host: str) -> Predicate:
     """These daemons of a host have no job, apart from stuck ones."""
+    def problem(work: WorkFacts) -> str:
+        jobs = [f"{count} {kind}{'s' if count > 1 else ''}" for unit in units
+                for kind, count in work.jobs(unit, host).items()]
+        return f"{host} is working on {', '.join(jobs)}" if jobs else ""
 
-    units: tuple[str, ...]
-    host: str
-
-    def problem(self, facts: WorkFacts) -> str:
-        jobs = [f"{count} {kind}{'s' if count > 1 else ''}" for unit in self.units
-                for kind, count in facts.jobs(unit, self.host).items()]
-        return f"{self.host} is working on {', '.join(jobs)}" if jobs else ""
-
-    def __str__(self) -> str:
-        names = ", ".join(unit.removesuffix(".service") for unit in self.units)
-        return f"the jobs of {names} on {self.host} have finished"
+    names = ", ".join(unit.removesuffix(".service") for unit in units)
+    return about_work(f"the jobs of {names} on {host} have finished", problem)
 
 
-@dataclass(frozen=True, slots=True)
-class NoneDisabled(AboutWork):
+def _none_disabled(reason: str, only_host: str = "", only_unit: str = "") -> Predicate:
     """No daemon is disabled for this reason: on the host, or on any."""
+    def problem(work: WorkFacts) -> str:
+        return "; ".join(f"{unit} on {host} is {reason}" for (unit, host), why in work.disabled.items()
+                         if why == reason and only_host in ("", host) and only_unit in ("", unit))
 
-    reason: str
-    host: str = ""
-    unit: str = ""
-
-    def problem(self, facts: WorkFacts) -> str:
-        return "; ".join(f"{unit} on {host} is {reason}" for (unit, host), reason in facts.disabled.items()
-                         if reason == self.reason and self.host in ("", host) and self.unit in ("", unit))
-
-    def __str__(self) -> str:
-        return f"{f'{self.unit} on {self.host} is not' if self.host else 'no daemon is'} {self.reason}"
+    text = f"{only_unit} on {only_host} is not {reason}" if only_host else f"no daemon is {reason}"
+    return about_work(text, problem)
 
 
-@dataclass(frozen=True, slots=True)
-class TakesNoBackups(AboutWork):
+def _takes_no_backups(host: str) -> Predicate:
     """The host's cinder-backup is disabled, and not only for a restart."""
+    def problem(work: WorkFacts) -> str:
+        reason = work.disabled.get((BACKUP_UNIT, host))
+        return f"{host} takes backups" if reason in (None, HELD) else ""
 
-    host: str
-
-    def problem(self, facts: WorkFacts) -> str:
-        is_disabled = facts.disabled.get((BACKUP_UNIT, self.host), HELD) != HELD
-        return "" if is_disabled else f"{self.host} takes backups"
-
-    def __str__(self) -> str:
-        return f"{self.host} takes no backups"
+    return about_work(f"{host} takes no backups", problem)
 
 
 def _disable_backups(host: str, reason: str) -> tuple[Request, ...]:
@@ -94,7 +75,7 @@ def _enable_backups(host: str, reason: str) -> Request:
 
 
 def _finished(controllers: tuple[str, ...], host: str, *units: str) -> Gate:
-    return Gate(FirstKnown(controllers, Idle(units, host)), FINISH_S, for_work=True)
+    return Gate(FirstKnown(controllers, idle(units, host)), FINISH_S, for_work=True)
 
 
 def _pause(site: Site, unit: str, host: str) -> Pause:
@@ -127,7 +108,7 @@ def contribute(site: Site) -> Contribution:
     pauses = {unit: {host: _pause(site, unit, host) for host in names} for unit, names in hosts.items()}
     if not (has_backups or has_nova):
         return Contribution(pauses=pauses)
-    none_held = FirstKnown(controllers, NoneDisabled(HELD))
+    none_held = FirstKnown(controllers, _none_disabled(HELD))
     enable: dict[str, list[Request]] = {name: [] for name in controllers}
     for name, requests in enable.items():
         if has_backups:
@@ -160,7 +141,8 @@ def drain(site: Site, node: str, controllers: tuple[str, ...] = ()) -> Work:
         return wait
     return Work((Step(f"api: keep new backups away from {node}", On.FIRST,
                       dict.fromkeys(controllers, _disable_backups(node, REASON)),
-                      "the other controllers take them", unless=FirstKnown(controllers, TakesNoBackups(node)),
+                      "the other controllers take them",
+                      unless=FirstKnown(controllers, _takes_no_backups(node)),
                       only_if=Answers(facts.PROBE), refusal=_NO_ANSWER),)).then(wait)
 
 
@@ -171,5 +153,5 @@ def resume(site: Site, node: str) -> Work:
     return Work((Step(f"api: let {node} take backups", On.FIRST,
                       dict.fromkeys(site.controllers, (_enable_backups(node, REASON),)),
                       "the drain disabled its cinder-backup",
-                      unless=FirstKnown(site.controllers, NoneDisabled(REASON, node, BACKUP_UNIT)),
+                      unless=FirstKnown(site.controllers, _none_disabled(REASON, node, BACKUP_UNIT)),
                       only_if=Answers(facts.PROBE), refusal=_NO_ANSWER),))

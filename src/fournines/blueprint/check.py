@@ -1,0 +1,56 @@
+"""A predicate on one probe's value, for conditions that a ``Fact`` cannot express or explain."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from typing import Generic, TypeVar
+
+from fournines.blueprint.predicate import Evaluation
+from fournines.blueprint.snapshot import Snapshot
+
+Value = TypeVar("Value")
+
+
+@dataclass(frozen=True, slots=True)
+class Judgement:
+    """The result of a ``Check`` that needs more than a problem's text."""
+
+    truth: bool | None
+    because: str
+    seen: str | None = None
+    """The observation, if not ``because``. A saved plan is stale once it changes."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Check(Generic[Value]):
+    """Unknown unless the probe's value on the node is a ``kind``. Then it holds unless it has a problem.
+
+    Like its function, it is equal only to itself. Plans and fingerprints have only its text.
+    """
+
+    probe: str
+    kind: type[Value]
+    text: str
+    """What must hold. It is also the reason if there is no problem."""
+    problem: Callable[[Value, str], str | Judgement] = field(repr=False)
+    """From the value and the node's name: why it does not hold, or an empty string."""
+    fact: str = ""
+    """Names the observation, after the probe's name. A plan keeps one for each node and name."""
+    names_node: bool = True
+    """Whether the reason starts with the node's name. One about the whole cluster does not."""
+
+    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
+        value = snapshot.value(node, self.probe)
+        if not isinstance(value, self.kind):
+            return Evaluation(None, f"{node}: {self.probe}: {value}", ((node, self.probe, str(value)),))
+        found = self.problem(value, node)
+        if isinstance(found, str):
+            found = Judgement(not found, found or self.text)
+        because = f"{node}: {found.because}" if self.names_node else found.because
+        name = f"{self.probe}.{self.fact}" if self.fact else self.probe
+        seen = found.because if found.seen is None else found.seen
+        return Evaluation(found.truth, because, ((node, name, seen),))
+
+    def __str__(self) -> str:
+        return self.text
