@@ -1,4 +1,4 @@
-"""The requests that the node agent (``nodes/agent/``) understands, as frozen values.
+"""The requests that the node agent (``on_node/agent/``) understands, as frozen values.
 
 Each documents its reply, which is plain JSON with bytes as base64. A request that fails is answered with
 ``Failed(reason)`` and does not stop the batch.
@@ -12,6 +12,7 @@ from dataclasses import dataclass, field, fields
 from typing import TYPE_CHECKING, ClassVar, TypeAlias
 
 if TYPE_CHECKING:
+    from fournines.blueprint.files import NodeFile
     from fournines.distros.ceph import Package
     from fournines.distros.environment import Wheel
 
@@ -103,6 +104,11 @@ class WriteFile(Request):
     group: str = "root"
     originals: str = ""
     """A directory that keeps what was at ``path`` before the first write, or empty to keep nothing."""
+
+    @classmethod
+    def of(cls, file: NodeFile, originals: str = "") -> WriteFile:
+        """The request that writes this file, with its mode and owner."""
+        return cls(file.path, file.content, file.mode, file.owner, file.group, originals)
 
     def describe(self) -> str:
         return f"write {self.path} ({self.mode:04o} {self.owner}:{self.group})"

@@ -2,6 +2,10 @@
 
 from __future__ import annotations
 
+import base64
+import secrets
+import struct
+import time
 from dataclasses import dataclass
 from enum import StrEnum
 
@@ -47,3 +51,9 @@ class SecretNeed:
 
 LAB_SWITCHES = SecretNeed("lab.switches", SecretKind.GIVEN)
 """The password of the lab's BMC, which the lab provides."""
+
+
+def ceph_key(key_type: int = 1, length: int = 16) -> str:
+    """A new key of cephx: its type, creation time and length, then the random bytes. Type 1 is aes."""
+    header = struct.pack("<HIIH", key_type, int(time.time()), 0, length)
+    return base64.b64encode(header + secrets.token_bytes(length)).decode()

@@ -14,7 +14,6 @@ import os
 import re
 import secrets
 import string
-import struct
 import time
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from contextlib import contextmanager
@@ -36,7 +35,7 @@ from fournines.cluster.identity import (
     read_identity,
 )
 from fournines.cluster.masking import Mask
-from fournines.cluster.needs import LAB_SWITCHES, SecretKind, SecretNeed
+from fournines.cluster.needs import LAB_SWITCHES, SecretKind, SecretNeed, ceph_key
 from fournines.cluster.rotation import Rotation
 from fournines.cluster.tls import pem
 from fournines.durable import make_private_directory, write_durably
@@ -92,12 +91,6 @@ def _corosync_key() -> str:
     return base64.b64encode(secrets.token_bytes(256)).decode()
 
 
-def _ceph_key() -> str:
-    """The type (AES), creation time and length, then 16 random bytes."""
-    header = struct.pack("<HIIH", 1, int(time.time()), 0, 16)
-    return base64.b64encode(header + secrets.token_bytes(16)).decode()
-
-
 def fernet_key() -> str:
     """One new key."""
     return base64.urlsafe_b64encode(secrets.token_bytes(32)).decode()
@@ -113,7 +106,7 @@ _MAKE: Mapping[SecretKind, Callable[[], str]] = {
     SecretKind.ERLANG_COOKIE: _password,
     SecretKind.FERNET_KEYS: _fernet_keys,
     SecretKind.COROSYNC_KEY: _corosync_key,
-    SecretKind.CEPH_KEY: _ceph_key,
+    SecretKind.CEPH_KEY: ceph_key,
 }
 
 

@@ -120,8 +120,7 @@ def writes(items: Sequence[NodeDirectory | NodeFile]) -> tuple[Request, ...]:
     """The requests that create the directories, write the files and, for unit files, reload systemd."""
     directories = [MakeDirectory(item.path, item.mode, item.owner, item.group)
                    for item in items if isinstance(item, NodeDirectory)]
-    files = [WriteFile(item.path, item.content, item.mode, item.owner, item.group,
-                       originals="" if item.path.startswith(_OWN_FILES) else ORIGINALS)
+    files = [WriteFile.of(item, originals="" if item.path.startswith(_OWN_FILES) else ORIGINALS)
              for item in items if isinstance(item, NodeFile)]
     reload = [Unit("daemon-reload")] if any(item.path.startswith(_UNIT_FILES) for item in items) else []
     return (*directories, *files, *reload)

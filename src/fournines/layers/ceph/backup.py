@@ -75,10 +75,9 @@ def osd_probe(ceph: Topology) -> Probe:
 
 def before_rebuild(ceph: Topology, holders: Sequence[str]) -> Work:
     """Install the script, and stop the OSDs on nodes that kept running."""
-    file = script("ceph", REBUILD)
     return Work((
         Step("ceph: install the script that rebuilds the monitor", On.EACH,
-             dict.fromkeys((ceph.monitors[0], *holders), (WriteFile(file.path, file.content, file.mode),)),
+             dict.fromkeys((ceph.monitors[0], *holders), (WriteFile.of(script("ceph", REBUILD)),)),
              why="it runs Ceph's own tools in the documented order"),
         Step("ceph: stop the OSDs", On.EACH,
              dict.fromkeys(holders, (Unit("stop", procedures.OSDS), Unit("stop", "ceph-osd@*.service"))),

@@ -25,8 +25,7 @@ ceph --keyring "$former" auth import -i "$1" || ceph --keyring "$1" fsid
 def switch_administrator(site: Site, ceph: Topology, former_key: str) -> Work:
     """The keyring of the node's tools follows at once. It has no precondition, because the probes may be
     locked out."""
-    with_caps, of_tools = (WriteFile(file.path, file.content, file.mode)
-                           for file in artifacts.admin_keyrings(site))
+    with_caps, of_tools = map(WriteFile.of, artifacts.admin_keyrings(site))
     switch = Run(("sh", "-c", _SWITCH, "sh", with_caps.path), timeout_s=COMMAND_S,
                  stdin=ADMIN.keyring({ADMIN.secret.name: former_key}))
     return Work((Step("ceph: switch to the administrator's new key", On.EACH,

@@ -6,15 +6,12 @@ node runs. Clients keep keys of the type aes: Debian's libraries know no other.
 
 from __future__ import annotations
 
-import base64
 import json
-import secrets
-import struct
-import time
 from collections.abc import Iterable
 
 from fournines.blueprint.predicate import All, Either, Fact, Not, Predicate, Test
 from fournines.blueprint.requests import NODE_PYTHON, Run
+from fournines.cluster.needs import ceph_key
 from fournines.layers.ceph.artifacts import KEYS
 from fournines.layers.ceph.health import CLUSTER
 from fournines.layers.ceph.users import User
@@ -74,6 +71,5 @@ def importing(keyring: str, timeout_s: float) -> Run:
 
 
 def new_key() -> str:
-    """The type aes256k, creation time and length, then 32 random bytes."""
-    header = struct.pack("<HIIH", 2, int(time.time()), 0, 32)
-    return base64.b64encode(header + secrets.token_bytes(32)).decode()
+    """A key of the type aes256k."""
+    return ceph_key(key_type=2, length=32)

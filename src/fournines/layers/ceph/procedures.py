@@ -43,7 +43,8 @@ RECOVERY_S = 900.0   # also the time that restarted OSDs get to catch up before 
 NO_QUORUM = "bring back a majority of the monitors, then run the command again"
 
 
-def _ceph(*words: str) -> Run:
+def command(*words: str) -> Run:
+    """A command of the ``ceph`` tool."""
     return Run(("ceph", *words), timeout_s=COMMAND_S)
 
 
@@ -109,8 +110,8 @@ def daemon_steps(ceph: Topology, keyring: str, has_users: Predicate) -> tuple[St
                      "data. Turn them on with ceph balancer on and ceph osd pool unset noautoscale",
                      Fact(health.CLUSTER, "modules_may_start"),
                      # Without --force, the monitors refuse the option of a module that has never loaded.
-                     (_ceph("config", "set", "mgr", "mgr/balancer/active", "false", "--force"),
-                      _ceph("osd", "set", "noautoscale")), USERS),
+                     (command("config", "set", "mgr", "mgr/balancer/active", "false", "--force"),
+                      command("osd", "set", "noautoscale")), USERS),
         accept_clients(ceph, USERS),
         Step(MANAGER_KEYS, On.EACH,
              {node: (Run(keys.renewal("mgr", node), timeout_s=START_S),) for node in ceph.monitors},
@@ -135,7 +136,7 @@ def accept_clients(ceph: Topology, *needs: str) -> Step:
     """Ceph's documentation advises this while clients cannot be updated."""
     return on_a_monitor(ceph, "ceph: mute the health checks of the clients' key type",
                         "Debian's client libraries know only keys of the type aes", keys.CLIENTS_ACCEPTED,
-                        tuple(_ceph("health", "mute", code, "--sticky") for code in keys.CLIENT_CHECKS),
+                        tuple(command("health", "mute", code, "--sticky") for code in keys.CLIENT_CHECKS),
                         *needs)
 
 
@@ -152,29 +153,29 @@ def pool_steps(ceph: Topology, pools: tuple[str, ...]) -> tuple[Step, ...]:
     # An OSD creates its host in the right rack, but never moves a host that exists.
     racks = [on_a_monitor(ceph, f"ceph: move {node} to its rack", "replicas go to different racks",
                           health.placed(ceph, node),
-                          (_ceph("osd", "crush", "move", node, *artifacts.crush_parents(ceph, node)),),
+                          (command("osd", "crush", "move", node, *artifacts.crush_parents(ceph, node)),),
                           start_of("ceph", OSDS)) for node in ceph.racks]
     rule = on_a_monitor(
         ceph, RULE, f"replicas go to different {ceph.failure_domain}s",
         Fact(health.CLUSTER, "rules", Test.HAS, ceph.rule),
-        (_ceph("osd", "crush", "rule", "create-replicated", ceph.rule, "default", ceph.failure_domain),),
+        (command("osd", "crush", "rule", "create-replicated", ceph.rule, "default", ceph.failure_domain),),
         start_of("ceph", OSDS), *(step.name for step in racks))
     class_rules = list(_class_rules(ceph))
     settings = {"size": str(REPLICAS), "min_size": str(MIN_SIZE)}
     return (*racks, rule, *class_rules, *(
         on_a_monitor(ceph, _creation(pool), "a client stores its RBD images there",
                      health.pool_exists(pool),
-                     (_ceph("osd", "pool", "create", pool, str(ceph.placement_groups(len(pools))),
+                     (command("osd", "pool", "create", pool, str(ceph.placement_groups(len(pools))),
                             # Otherwise the autoscaler shrinks an empty pool, and splits it as it fills.
                             "--autoscale-mode=off" if ceph.has_files else "--bulk"),
-                      _ceph("osd", "pool", "set", pool, "crush_rule", ceph.rule_of(pool)),
-                      *(_ceph("osd", "pool", "set", pool, *setting) for setting in settings.items()),
+                      command("osd", "pool", "set", pool, "crush_rule", ceph.rule_of(pool)),
+                      *(command("osd", "pool", "set", pool, *setting) for setting in settings.items()),
                       Run(("rbd", "pool", "init", pool), timeout_s=START_S)),
                      RULE, *(step.name for step in class_rules), start_of("ceph", MANAGERS))
         for pool in pools), *(
         on_a_monitor(ceph, f"ceph: move pool {pool} to its device class", "the cluster file names one",
                      device_classes.has_rule(pool, ceph.rule_of(pool)),
-                     (_ceph("osd", "pool", "set", pool, "crush_rule", ceph.rule_of(pool)),),
+                     (command("osd", "pool", "set", pool, "crush_rule", ceph.rule_of(pool)),),
                      *(step.name for step in class_rules), *map(_creation, pools))
         for pool in ceph.spec.device_classes))
 
@@ -184,8 +185,8 @@ def _class_rules(ceph: Topology) -> Iterator[Step]:
         step = on_a_monitor(
             ceph, f"{RULE} for class {name}", "a pool uses only OSDs of that class",
             Fact(health.CLUSTER, "rules", Test.HAS, rule),
-            (_ceph("osd", "crush", "rule", "create-replicated", rule, "default", ceph.failure_domain, name),),
-            RULE)
+            (command("osd", "crush", "rule", "create-replicated", rule, "default", ceph.failure_domain,
+                     name),), RULE)
         yield replace(step, only_if=device_classes.holds_replicas(ceph, name),
                       refusal="add such disks, or correct an OSD's class with ceph osd crush rm-device-class "
                               "and set-device-class")
@@ -197,7 +198,7 @@ def rule_steps(ceph: Topology, pools: tuple[str, ...]) -> tuple[Step, ...]:
         return on_a_monitor(ceph, f"ceph: change the CRUSH rule of pool {pool}",
                             f"replicas go to different {ceph.failure_domain}s, so most data move",
                             All(tuple(health.Replicated(pool, rule, sized=False) for rule in former)),
-                            (_ceph("osd", "pool", "set", pool, "crush_rule", ceph.rule_of(pool)),), RULE,
+                            (command("osd", "pool", "set", pool, "crush_rule", ceph.rule_of(pool)),), RULE,
                             *(step.name for step in _class_rules(ceph)), after)
 
     # The manager creates its pool with the default rule, which has the first failure domain.

@@ -11,11 +11,11 @@ from dataclasses import replace
 
 from fournines.blueprint.operation import Work, wait_for
 from fournines.blueprint.predicate import All, Either, Fact, FirstKnown, Not, OnEvery, Predicate, Test
-from fournines.blueprint.requests import Request, Run, RunInUnit, Unit
+from fournines.blueprint.requests import Run, RunInUnit, Unit
 from fournines.blueprint.steps import Gate, On, Step
 from fournines.distros import ceph as release
 from fournines.layers.ceph import health, keys, procedures, trees
-from fournines.layers.ceph.procedures import COMMAND_S, MANAGERS, MONITORS, OSDS, RECOVERY_S, START_S
+from fournines.layers.ceph.procedures import COMMAND_S, MANAGERS, MONITORS, OSDS, RECOVERY_S, START_S, command
 from fournines.layers.ceph.topology import Topology
 
 _UNIT = "fournines-ceph-upgrade.service"
@@ -24,10 +24,6 @@ _OTHERS_BACK = "bring the other members back first (fournines status), then upgr
 # $1 is the tree to keep.
 _PRUNE = (f'for each in {trees.PLACE}/[0-9]*; do [ "${{each##*/}}" = "$1" ] || rm -r "$each"; done; '
           f"rm -rf {trees.MANAGER_PATH}")
-
-
-def _ceph(command: str) -> tuple[Request, ...]:
-    return (Run(("ceph", *command.split()), timeout_s=COMMAND_S),)
 
 
 def _restarts(ceph: Topology, unit: str, name: str, why: str, commands: Mapping[str, tuple[str, ...]],
@@ -77,7 +73,8 @@ def noout(ceph: Topology, *, is_set: bool) -> Work:
     """The flag that keeps Ceph from rebuilding the data of an OSD that is slow to start."""
     verb = "set" if is_set else "unset"
     return Work((procedures.on_a_monitor(ceph, f"ceph: {verb} noout", "no data move while OSDs restart",
-                                         _NOOUT if is_set else Not(_NOOUT), _ceph(f"osd {verb} noout")),))
+                                         _NOOUT if is_set else Not(_NOOUT),
+                                         (command("osd", verb, "noout"),)),))
 
 
 def require_release(ceph: Topology) -> Work:
@@ -88,7 +85,7 @@ def require_release(ceph: Topology) -> Work:
                     why="`ceph versions` lists them")
     return Work((runs,)).then(Work((
         procedures.on_a_monitor(ceph, f"ceph: admit only OSDs of {release.NAME}", "that enables its features",
-                                done, _ceph(f"osd require-osd-release {release.NAME}")),
+                                done, (command("osd", "require-osd-release", release.NAME),)),
         procedures.accept_clients(ceph))))
 
 
@@ -139,7 +136,7 @@ def finish(ceph: Topology) -> Work:
     """The keys of the earlier tickets are left to expire, as upstream advises."""
     tickets = procedures.on_a_monitor(
         ceph, f"ceph: issue service tickets of the type {keys.STRONG}", "a client can forge those of aes",
-        keys.STRONG_TICKETS, _ceph(f"mon set auth_service_cipher {keys.STRONG}"))
+        keys.STRONG_TICKETS, (command("mon", "set", "auth_service_cipher", keys.STRONG),))
     prune = Step("ceph: remove what the former release needed", On.EACH,
                  dict.fromkeys(ceph.servers, (Run(("sh", "-ec", _PRUNE, "sh", release.lock().tree),
                                                   timeout_s=START_S),)),

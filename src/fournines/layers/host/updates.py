@@ -87,8 +87,7 @@ def _versions(packages: Sequence[Update]) -> Iterator[str]:
 
 def download(packages: Sequence[Update]) -> tuple[Request, ...]:
     """The requests that fetch exactly these versions into apt's cache."""
-    own = script("host", SCRIPT)
-    return (WriteFile(own.path, own.content, own.mode),
+    return (WriteFile.of(script("host", SCRIPT)),
             Run((*NODE_PYTHON, SCRIPT, "download", *_versions(packages)), timeout_s=INSTALL_S))
 
 

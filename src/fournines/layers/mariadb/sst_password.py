@@ -21,8 +21,7 @@ mariadb --socket={artifacts.SOCKET} && exec "$@"
 
 def switch(site: Site) -> Work:
     """On all members at once. The file comes first, because every start sets the account from it."""
-    file = artifacts.state_transfer_file(site)
-    write = WriteFile(file.path, file.content, file.mode, file.owner, file.group)
+    write = WriteFile.of(artifacts.state_transfer_file(site))
     statement = f"SET GLOBAL wsrep_sst_auth = '{artifacts.sst_auth(site)}';\n"
     load = Run(("sh", "-c", _SET, "sh", *NODE_PYTHON, artifacts.ACCOUNTS_SCRIPT, "system"), stdin=statement,
                timeout_s=120.0)

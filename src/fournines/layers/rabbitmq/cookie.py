@@ -37,7 +37,7 @@ def switch(site: Site, old: str) -> Work:
     """On all controllers at once. The file follows at once, because the node's tools read it."""
     cluster, file = site.cluster, artifacts.cookie_file(site)
     is_single = cluster.pattern("messaging") == oslo.ACTIVE_PASSIVE
-    write = WriteFile(file.path, file.content, file.mode, file.owner, file.group)
+    write = WriteFile.of(file)
     requests = {node.name: (setting(HERE if is_single else artifacts.query_address(cluster, node), old,
                                     file.content.decode()), write) for node in cluster.controllers}
     return Work((Step("messaging: switch to the new cookie", On.EACH, requests,

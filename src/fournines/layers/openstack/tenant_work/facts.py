@@ -10,11 +10,12 @@ from typing import Any
 
 from fournines.blueprint import replies
 from fournines.blueprint.check import Check, Judgement
-from fournines.blueprint.contribution import Invariant, StuckResource
-from fournines.blueprint.predicate import FirstKnown, Predicate
+from fournines.blueprint.contribution import Contribution, Invariant, StuckResource
+from fournines.blueprint.predicate import Answers, FirstKnown, Predicate, unless_false
 from fournines.blueprint.replies import Completed
 from fournines.blueprint.requests import Run
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
+from fournines.blueprint.steps import On, Step
 from fournines.cluster.topology import Cluster
 from fournines.findings import Severity
 from fournines.layers.common.layer import Site
@@ -23,6 +24,7 @@ from fournines.layers.openstack.tenant_work.description import (
     CHANGED,
     SLOW_STUCK_S,
     STUCK_S,
+    Correction,
     Listing,
     sql_list,
 )
@@ -164,10 +166,25 @@ def nothing_stuck(only: str = "") -> Predicate:
 NothingStuck = nothing_stuck   # for operations/repair.py
 
 
-def undamaged(what: str) -> Predicate:
-    """One correction has no rows to change."""
-    return about_work(f"there are no {what}",
-                      lambda facts: f"there are {what}" if what in facts.damaged else "")
+def _step(site: Site, correction: Correction) -> Step:
+    what = correction.what
+    undamaged = about_work(f"there are no {what}",
+                           lambda facts: f"there are {what}" if what in facts.damaged else "")
+    return Step(f"api: correct {what}", On.FIRST,
+                dict.fromkeys(site.controllers, (sql(correction.statement),)),
+                "an earlier version of the work watchdog or of repair has left them so",
+                unless=unless_false(FirstKnown(site.controllers, undamaged)),
+                only_if=Answers(PROBE), refusal="the database does not answer; see fournines status")
+
+
+def contribute(site: Site) -> Contribution:
+    """The probe, the invariant and the corrections. Nothing if no service has such work."""
+    if not listings(site.cluster):
+        return Contribution()
+    steps = [_step(site, correction) for service in chosen(site.cluster)
+             for correction in service.work.corrections]
+    return Contribution(probes=(probe(site),), steps=tuple(steps), invariants=(invariant(site),),
+                        stuck=(stuck_resources,))
 
 
 def invariant(site: Site) -> Invariant:
