@@ -89,7 +89,7 @@ def contribute(site: Site) -> Contribution:
     device_classes.check(spec, pools)
     earlier = users.without_backup_user(clients, spec.clients)
     meanwhile = (*clients, *earlier)   # both users may write backups until cinder-backup has restarted
-    usable = Either(tuple(dict.fromkeys(_usable(site, each) for each in (clients, meanwhile, earlier))))
+    usable = _usable(site, clients, meanwhile, earlier)
     keyring, has_users = _users(site, meanwhile)
     final_keyring, has_final_users = _users(site, clients)
     revoke = []
@@ -125,10 +125,14 @@ def _users(site: Site, clients: Sequence[RbdClient]) -> tuple[str, Predicate]:
             health.has_users(tuple(user.digest(site.secrets) for user in imported)))
 
 
-def _usable(site: Site, clients: Sequence[RbdClient]) -> Predicate:
-    current, former = users.imported(clients), users.former(clients)
-    return health.has_users(tuple(user.digest(site.secrets) for user in current),
-                            tuple(user.digest(site.secrets) for user in former))
+def _usable(site: Site, *choices: Sequence[RbdClient]) -> Predicate:
+    """Ceph has the users of one of these lists of clients."""
+    by_digests = {}
+    for clients in choices:
+        current = tuple(user.digest(site.secrets) for user in users.imported(clients))
+        former = tuple(user.digest(site.secrets) for user in users.former(clients))
+        by_digests[current, former] = health.has_users(current, former)
+    return Either(tuple(by_digests.values()))
 
 
 def _after_change(site: Site, former: Sequence[Cluster]) -> Work:

@@ -82,10 +82,10 @@ def online(*, none_lost: bool = False) -> Predicate:
     """The node sees itself online. With ``none_lost``, it also sees no unclean node."""
     def judge(cluster: answers.Pacemaker, node: str) -> Judgement:
         state = cluster.nodes.get(node, "not a member")
-        lost = ", ".join(name for name, each in cluster.nodes.items() if none_lost and each == "unclean")
-        seen = f"{state}, lost: {lost or 'none'}"
+        lost = [name for name, each in cluster.nodes.items() if none_lost and each == "unclean"]
+        seen = f"{state}, lost: {', '.join(lost) or 'none'}"
         if lost:
-            return Judgement(False, f"{lost} is lost and not yet fenced", seen)
+            return Judgement(False, f"{', '.join(lost)} is lost and not yet fenced", seen)
         return Judgement(state == "online", f"is {state} in the cluster", seen)
 
     text = "Pacemaker has it online" + (" and no node is unclean" if none_lost else "")

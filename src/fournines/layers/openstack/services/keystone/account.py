@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.operation import Work
 from fournines.blueprint.predicate import All, Either, Fact, Not, OnAny, Predicate, Surely, Test
@@ -37,7 +38,8 @@ def probe(site: Site) -> Probe:
 
 def parse_accepted(reply: JsonValue) -> bool | Absent:
     """Only status 401 says anything about the account."""
-    response = synthetic_requests.parse_responses(reply)[MEMBER][KEYSTONE.name]
+    with replies.or_unreadable("no result of Keystone's check"):
+        response = synthetic_requests.parse_responses(reply)[MEMBER][KEYSTONE.name]
     if response.ok or response.reason.upper().endswith(": 401 UNAUTHORIZED"):
         return bool(response.ok)
     return Absent(response.reason)
