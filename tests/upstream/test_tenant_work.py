@@ -63,7 +63,7 @@ class Rows:
         return dict(self.sandbox.sql(f"SELECT {key}, {column} FROM {table}"))
 
     def run(self, request):
-        return {"stdout": self.sandbox.run(*request.argv, stdin=request.stdin)}
+        return {"rc": 0, "stdout": self.sandbox.run(*request.argv, stdin=request.stdin)}
 
     def ask(self, probe):
         return probe.parse(self.run(probe.requests["ctl1"]))

@@ -6,6 +6,7 @@ import base64
 import dataclasses
 import subprocess
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
@@ -152,20 +153,22 @@ def test_requests_for_one_user_are_merged_and_no_key_is_in_a_command_line(build)
     assert not [path for path in files(blueprint, "osd1") if "admin" in path or "mon." in path]
 
 
-def test_verify_accepts_the_capabilities_of_an_earlier_version_and_apply_updates_them(build):
+def test_verify_accepts_the_capabilities_of_an_earlier_version_and_apply_updates_them(build, monkeypatch):
+    has_users = Mock(wraps=health.has_users)
+    monkeypatch.setattr(health, "has_users", has_users)
     blueprint = build()
+    current, former = has_users.call_args_list[0].args
     step = blueprint.step(procedures.USERS)
     [holds] = (each.holds for each in blueprint.invariants if "its key and capabilities" in each.name)
-    has_users = holds.part.parts[0].parts[0]
-    daemons = [each for each in has_users.digests
-               if each.split()[0] not in {former.split()[0] for former in has_users.former}]
+    clients = {digest.split()[0] for digest in former}
+    daemons = [digest for digest in current if digest.split()[0] not in clients]
     blank = dict.fromkeys((field.name for field in dataclasses.fields(health.ClusterState)), ())
 
     def with_users(*digests):
         state = health.ClusterState(**{**blank, "users": digests})
         return seen(**{name: {health.CLUSTER: state} for name in ("ctl1", "ctl2", "ctl3")})
 
-    earlier = with_users(*daemons, *has_users.former)
+    earlier = with_users(*daemons, *former)
     assert (holds.evaluate(earlier, "ctl1").truth, step.unless.evaluate(earlier, "ctl1").truth) == (True,
                                                                                                     False)
     assert holds.evaluate(with_users(*daemons), "ctl1").truth is False

@@ -195,8 +195,9 @@ def test_each_service_is_restarted_when_any_of_its_files_changes(site: Site) -> 
 
 
 def test_the_boot_probe_is_parsed() -> None:
-    assert parse_boot({"a.service": {"enabled": "enabled"}, "b.service": {"enabled": "static"},
-                             "c.service": {"enabled": "disabled"}}) == Boot(("a.service",))
+    states = {"a.service": "enabled", "b.service": "static", "c.service": "disabled"}
+    reply = {unit: {"enabled": state, "active": "inactive"} for unit, state in states.items()}
+    assert parse_boot(reply) == Boot(("a.service",))
 
 
 def test_invalid_combinations_are_refused() -> None:

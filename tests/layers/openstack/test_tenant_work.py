@@ -157,7 +157,7 @@ def test_the_restarts_of_daemons_with_jobs_have_a_pause(blueprint):
 def test_the_probe_names_stuck_resources_and_busy_daemons():
     rows = [["stuck", "volume", "v1", "p1", None, "deleting", 1500, "ctl1@ceph#ceph 1", 1],
             ["running", cinder.BACKUP_UNIT, "ctl2", "backup", 2]]
-    found = facts.parse({"stdout": "".join(f"{json.dumps(row)}\n" for row in rows) + END,
+    found = facts.parse({"rc": 1, "stdout": "".join(f"{json.dumps(row)}\n" for row in rows) + END,
                          "stderr": "ERROR 1146 (42S02) at line 9: Table 'heat.stack' doesn't exist\n"})
     seen = Snapshot({"ctl1": {facts.PROBE: found}}, {})
     stuck, busy = facts.nothing_stuck(), idle((cinder.BACKUP_UNIT,), "ctl2")
@@ -166,8 +166,9 @@ def test_the_probe_names_stuck_resources_and_busy_daemons():
     assert idle((cinder.BACKUP_UNIT,), "ctl1").evaluate(seen, "ctl1").truth is True
 
 
-@pytest.mark.parametrize("reply", [{"stdout": "", "stderr": "ERROR 1047 (08S01): WSREP has not yet prepared"},
-                                   {"stdout": END, "stderr": "ERROR 1054 (42S22): Unknown column"}])
+@pytest.mark.parametrize("reply", [
+    {"rc": 1, "stdout": "", "stderr": "ERROR 1047 (08S01): WSREP has not yet prepared"},
+    {"rc": 1, "stdout": END, "stderr": "ERROR 1054 (42S22): Unknown column"}])
 def test_a_failed_query_is_not_taken_for_an_idle_cloud(reply):
     with pytest.raises(Unreadable):
         facts.parse(reply)
