@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
-import json
 from collections import Counter
 from collections.abc import Mapping
 from dataclasses import dataclass
+from typing import Any
 
-from fournines.blueprint.predicate import Evaluation
-from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
-from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
+from fournines.blueprint import replies
+from fournines.blueprint.check import Check, Judgement
+from fournines.blueprint.predicate import Predicate
+from fournines.blueprint.requests import NODE_PYTHON, Run
+from fournines.blueprint.snapshot import Probe
 from fournines.layers.ceph.topology import REPLICAS
 
 USAGE = "ceph.usage"
@@ -35,47 +37,36 @@ class Usage:
     """The highest utilisation of an OSD, from 0 to 1."""
 
 
-def parse_usage(reply: JsonValue) -> Usage:
+@replies.json_text("not the output of ceph osd df tree")
+def parse_usage(tree: Any) -> Usage:
     """From ``ceph osd df tree``."""
-    try:
-        items = json.loads(str(reply["stdout"]) if isinstance(reply, dict) else "")["nodes"]
-        osds = {item["id"]: item for item in items if item["type"] == "osd"}
-        usable = {key: osd["kb"] for key, osd in osds.items() if osd["status"] == "up" and osd["reweight"]}
-        return Usage(sum(osd["kb_used"] for osd in osds.values()),
-                     {item["name"]: sum(usable.get(child, 0) for child in item["children"])
-                      for item in items if item["type"] == "host"},
-                     max((osd["kb_used"] / osd["kb"] for osd in osds.values() if osd["kb"]), default=0.0))
-    except (ValueError, KeyError, TypeError):
-        raise Unreadable("not the output of ceph osd df tree") from None
+    osds = [item for item in tree["nodes"] if item["type"] == "osd"]
+    usable = {osd["id"]: osd["kb"] for osd in osds if osd["status"] == "up" and osd["reweight"]}
+    sizes = {host["name"]: sum(usable.get(child, 0) for child in host["children"])
+             for host in tree["nodes"] if host["type"] == "host"}
+    used = {osd["id"]: osd["kb_used"] for osd in osds}
+    fullest = max((osd["kb_used"] / osd["kb"] for osd in osds if osd["kb"]), default=0.0)
+    return Usage(sum(used.values()), sizes, fullest)
 
 
 def probe(monitors: tuple[str, ...]) -> Probe:
-    """The probe for ``HasRoom``."""
+    """The probe for ``has_room``."""
     return Probe(USAGE, dict.fromkeys(monitors, Run(_DF)), parse_usage, costly=True)
 
 
-@dataclass(frozen=True, slots=True)
-class HasRoom:
-    """All replicas fit on these hosts. A failure domain takes at most one replica of each object."""
+def has_room(domains: Mapping[str, str], lost: str = "") -> Predicate:
+    """All replicas fit on these hosts. A failure domain takes at most one replica of each object.
 
-    domains: Mapping[str, str]
-    """The failure domain of each host."""
-    lost: str = ""
-    """The host that is left out, if the explanation should name it."""
-
-    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        usage = snapshot.value(node, USAGE)
-        if not isinstance(usage, Usage):
-            return Evaluation(None, f"{node}: {USAGE}: {usage}", ((node, USAGE, str(usage)),))
+    ``domains`` has each host's failure domain. The explanation names ``lost`` as the host that is left out.
+    """
+    def judge(usage: Usage, _node: str) -> Judgement:
         sizes: Counter[str] = Counter()
-        for host, domain in self.domains.items():
+        for host, domain in domains.items():
             sizes[domain] += usage.sizes.get(host, 0)
         replica = usage.used // REPLICAS
         fits = sum(min(int(NEARFULL * size), replica) for size in sizes.values())
         because = (f"of {usage.used / _KIB_PER_GIB:.1f} GiB, the other OSDs can take "
                    f"{fits / _KIB_PER_GIB:.1f} GiB before they are {NEARFULL:.0%} full")
-        because = f"without {self.lost}: {because}" if self.lost else because
-        return Evaluation(fits >= REPLICAS * replica, because, ((node, USAGE, because),))
+        return Judgement(fits >= REPLICAS * replica, f"without {lost}: {because}" if lost else because)
 
-    def __str__(self) -> str:
-        return "the other OSDs have room for all replicas"
+    return Check(USAGE, Usage, "the other OSDs have room for all replicas", judge, names_node=False)

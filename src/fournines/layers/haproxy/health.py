@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-import base64
 import csv
 import io
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
+from fournines.blueprint import replies
+from fournines.blueprint.check import Check, Judgement
 from fournines.blueprint.contribution import Invariant, Listener, Members, Singleton, Spread
 from fournines.blueprint.drained import InService, UnlessDrained
 from fournines.blueprint.predicate import (
@@ -96,10 +97,7 @@ def _active(listener: Listener, chosen: str, up: Mapping[tuple[str, str], bool])
 
 def parse_addresses(reply: JsonValue, vips: Mapping[str, Vip]) -> tuple[str, ...]:
     """Names of the VIPs among the node's addresses, from the one-line output of ip(8)."""
-    text = reply.get("stdout") if isinstance(reply, dict) else None
-    if not isinstance(text, str):
-        raise Unreadable("not the output of ip")
-    held = set(re.findall(r"\binet ([0-9.]+)/", text))
+    held = set(re.findall(r"\binet ([0-9.]+)/", replies.stdout(reply)))
     return tuple(name for name, vip in vips.items() if str(vip.address) in held)
 
 
@@ -110,10 +108,10 @@ def parse_vrrp(reply: JsonValue) -> str:
 
 def noted(reply: JsonValue, missing: str) -> str:
     """The line in a state file. Raises Unreadable with ``missing`` if there is no file."""
-    content = reply.get("content") if isinstance(reply, dict) else None
-    if not isinstance(content, str):
+    content = replies.content(reply)
+    if content is None:
         raise Unreadable(missing)
-    return base64.b64decode(content).decode("ascii", "replace").strip()
+    return content.decode("ascii", "replace").strip()
 
 
 def probes(site: Site) -> tuple[Probe, ...]:
@@ -149,28 +147,18 @@ def takes_part(site: Site, node_vips: Sequence[str]) -> Predicate:
     return All(tuple(Fact(f"{VRRP}.{vip}", test=Test.IN, desired=("MASTER", "BACKUP")) for vip in node_vips))
 
 
-@dataclass(frozen=True, slots=True)
-class RunsWith:
-    """The node's HAProxy runs its desired configuration. ``desired`` maps node to digest.
+def runs_with_desired(site: Site) -> Predicate:
+    """The node's HAProxy runs its desired configuration.
 
     A response alone does not show that, because a failed reload leaves the old process running."""
+    desired = {node.name: haproxy_config.digest(site, node) for node in site.cluster.controllers}
 
-    desired: Mapping[str, str]
+    def judge(balancer: Balancer, node: str) -> Judgement:
+        is_desired = balancer.configuration == desired[node]
+        which = "the desired" if is_desired else "another"
+        return Judgement(is_desired, f"HAProxy runs {which} configuration", seen=balancer.configuration)
 
-    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        inner = Fact(HAPROXY, "configuration", desired=self.desired[node]).evaluate(snapshot, node)
-        if inner.truth is None:
-            return inner
-        which = "the desired" if inner.truth else "another"
-        return Evaluation(inner.truth, f"{node}: HAProxy runs {which} configuration", inner.consulted)
-
-    def __str__(self) -> str:
-        return "HAProxy runs the desired configuration"
-
-
-def runs_with_desired(site: Site) -> RunsWith:
-    """Each HAProxy runs the configuration that is rendered for its node."""
-    return RunsWith({node.name: haproxy_config.digest(site, node) for node in site.cluster.controllers})
+    return Check(HAPROXY, Balancer, "HAProxy runs the desired configuration", judge, fact="configuration")
 
 
 @dataclass(frozen=True, slots=True)

@@ -5,16 +5,16 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
-from typing import Any
 
+from fournines.blueprint import replies
+from fournines.blueprint.check import Check, Judgement
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.preconditions import precondition
-from fournines.blueprint.predicate import Evaluation, OnEvery
-from fournines.blueprint.requests import JsonValue, Run
-from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
+from fournines.blueprint.predicate import OnEvery, Predicate
+from fournines.blueprint.requests import Run
+from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Step
 from fournines.cluster.topology import Cluster, Node
-from fournines.layers.host.health import parse_text
 
 PROBE = "host.interfaces"
 # $1: interfaces, $2: addresses. ip prints nothing for an interface or a route that does not exist.
@@ -58,37 +58,34 @@ class Seen:
     """The source address for each peer that has a route."""
 
 
-def parse(reply: JsonValue) -> Seen:
+@replies.text
+def parse(printed: str) -> Seen:
     """The output of ``_SHOW``: one JSON list per line."""
-    try:
-        items: list[dict[str, Any]] = [item for line in parse_text(reply).splitlines()
-                                       for item in json.loads(line)]
-        links = [item for item in items if "ifname" in item]
-        return Seen({link["ifname"]: tuple(each["local"] for each in link["addr_info"]
-                                           if each["family"] == "inet") for link in links},
-                    {link["ifname"]: link["master"] for link in links if "master" in link},
-                    {item["dst"]: item.get("prefsrc", "") for item in items if "dst" in item})
-    except (ValueError, KeyError, TypeError) as problem:
-        raise Unreadable(f"not the output of ip: {problem}") from None
+    addresses, masters, sources = {}, {}, {}
+    with replies.or_unreadable("not the output of ip"):
+        items = [item for line in printed.strip().splitlines() for item in json.loads(line)]
+        for item in items:
+            if "ifname" in item:
+                name, held = item["ifname"], item["addr_info"]
+                addresses[name] = tuple(each["local"] for each in held if each["family"] == "inet")
+                if "master" in item:
+                    masters[name] = item["master"]
+            if "dst" in item:
+                sources[item["dst"]] = item.get("prefsrc", "")
+    return Seen(addresses, masters, sources)
 
 
-@dataclass(frozen=True, slots=True)
-class Connected:
+def connected(desired: Mapping[str, tuple[Link | Route, ...]]) -> Predicate:
     """The node has its links and routes."""
+    def judge(seen: Seen, node: str) -> Judgement:
+        problems = []
+        for each in desired[node]:
+            problem = _link(each, seen) if isinstance(each, Link) else _route(each, seen)
+            if problem:
+                problems.append(f"{problem} (network {each.network})")
+        return Judgement(not problems, "; ".join(problems) or "interfaces and routes are in place")
 
-    desired: Mapping[str, tuple[Link | Route, ...]]
-
-    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        seen = snapshot.value(node, PROBE)
-        if not isinstance(seen, Seen):
-            return Evaluation(None, f"{node}: {PROBE}: {seen}", ((node, PROBE, str(seen)),))
-        problems = [f"{problem} (network {each.network})" for each in self.desired[node]
-                    if (problem := _link(each, seen) if isinstance(each, Link) else _route(each, seen))]
-        because = "; ".join(problems) or "interfaces and routes are in place"
-        return Evaluation(not problems, f"{node}: {because}", ((node, PROBE, because),))
-
-    def __str__(self) -> str:
-        return "interfaces and routes match the cluster file"
+    return Check(PROBE, Seen, "interfaces and routes match the cluster file", judge)
 
 
 def _link(link: Link, seen: Seen) -> str:
@@ -140,7 +137,7 @@ def probes(by_node: Mapping[str, tuple[Link | Route, ...]]) -> tuple[Probe, ...]
 
 def checks(by_node: Mapping[str, tuple[Link | Route, ...]]) -> tuple[Step, ...]:
     """Every layer starts after the host layer, and so after this check."""
-    return (precondition("host: check the interfaces and routes", by_node, Connected(by_node),
+    return (precondition("host: check the interfaces and routes", by_node, connected(by_node),
                          why="traffic would take another way than the cluster file says",
                          refusal=_REMEDY),) if by_node else ()
 
@@ -148,4 +145,4 @@ def checks(by_node: Mapping[str, tuple[Link | Route, ...]]) -> tuple[Step, ...]:
 def invariants(by_node: Mapping[str, tuple[Link | Route, ...]]) -> tuple[Invariant, ...]:
     """What ``verify`` checks."""
     return (Invariant("every node has the interfaces and routes that the cluster file names",
-                      OnEvery(tuple(by_node), Connected(by_node)), _REMEDY),) if by_node else ()
+                      OnEvery(tuple(by_node), connected(by_node)), _REMEDY),) if by_node else ()

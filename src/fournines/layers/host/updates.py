@@ -6,11 +6,14 @@ import json
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from typing import Any
 
-from fournines.blueprint.predicate import Evaluation
-from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Request, Run, RunInUnit, WriteFile
+from fournines.blueprint import replies
+from fournines.blueprint.check import Check, Judgement
+from fournines.blueprint.predicate import Predicate
+from fournines.blueprint.requests import NODE_PYTHON, Request, Run, RunInUnit, WriteFile
 from fournines.blueprint.scripts import script, source
-from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
+from fournines.blueprint.snapshot import Probe
 from fournines.distros import debian
 
 PROBE, SCRIPT = "host.updates", "/usr/lib/fournines/package_updates.py"
@@ -55,14 +58,11 @@ class Updates:
     """The packages that it keeps back."""
 
 
-def parse_updates(reply: JsonValue) -> Updates:
+@replies.json_text("not a list of updates")
+def parse_updates(said: Any) -> Updates:
     """Parse the output of ``package_updates.py list``."""
-    try:
-        said = json.loads(str(reply["stdout"]) if isinstance(reply, dict) else "")
-        return Updates(tuple(Update(name, old, new, tuple(layers))
-                             for name, old, new, layers in said["updates"]), tuple(said["kept"]))
-    except (ValueError, KeyError, TypeError) as problem:
-        raise Unreadable(f"not a list of updates: {problem}") from None
+    updates = tuple(Update(name, old, new, tuple(layers)) for name, old, new, layers in said["updates"])
+    return Updates(updates, tuple(said["kept"]))
 
 
 def _script(*arguments: str, env: Mapping[str, str], timeout_s: float) -> Run:
@@ -87,8 +87,7 @@ def _versions(packages: Sequence[Update]) -> Iterator[str]:
 
 def download(packages: Sequence[Update]) -> tuple[Request, ...]:
     """The requests that fetch exactly these versions into apt's cache."""
-    own = script("host", SCRIPT)
-    return (WriteFile(own.path, own.content, own.mode),
+    return (WriteFile.of(script("host", SCRIPT)),
             Run((*NODE_PYTHON, SCRIPT, "download", *_versions(packages)), timeout_s=INSTALL_S))
 
 
@@ -99,16 +98,13 @@ def install(packages: Sequence[Update]) -> Request:
                      {"MAY_RESTART": others}, timeout_s=INSTALL_S)
 
 
-@dataclass(frozen=True, slots=True)
-class UpToDate:
+def up_to_date() -> Predicate:
     """The node has no update left. If it has, the reason lists them."""
-
-    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        found = snapshot.value(node, PROBE)
-        if not isinstance(found, Updates):
-            return Evaluation(None, f"{node}: updates: {found}", ((node, PROBE, str(found)),))
+    def judge(found: Updates, _node: str) -> Judgement:
         left = ", ".join(map(str, found.packages))
-        return Evaluation(not left, f"{node}: {left or 'no updates'}", ((node, PROBE, left),))
+        return Judgement(not left, left or "no updates", seen=left)
 
-    def __str__(self) -> str:
-        return "no update is left"
+    return Check(PROBE, Updates, "no update is left", judge)
+
+
+UpToDate = up_to_date   # for operations/upgrading/upgrade.py

@@ -6,15 +6,16 @@ and status can run it.
 
 from __future__ import annotations
 
-import json
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from typing import Any
 
+from fournines.blueprint import replies
+from fournines.blueprint.check import Check, Judgement
 from fournines.blueprint.contribution import Invariant, Members
 from fournines.blueprint.predicate import (
     All,
     Either,
-    Evaluation,
     Fact,
     Not,
     OnAny,
@@ -25,9 +26,9 @@ from fournines.blueprint.predicate import (
     Test,
     unless_false,
 )
-from fournines.blueprint.requests import JsonValue, Run, TcpConnect
+from fournines.blueprint.requests import Run, TcpConnect
 from fournines.blueprint.scripts import source
-from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
+from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.unit_active import active
 from fournines.layers.common.layer import Site
 from fournines.layers.rabbitmq.artifacts import (
@@ -74,21 +75,17 @@ class Broker:
     """A digest of the password hash of each user that has permissions."""
 
 
-def parse_broker(reply: JsonValue) -> Broker:
-    """Parse the output of ``status.erl``. Raises Unreadable for anything else."""
-    text = reply.get("stdout") if isinstance(reply, dict) else None
-    try:
-        said = json.loads(text if isinstance(text, str) else "")
-        if said["state"] != "ready":
-            return Broker(str(said["state"]))
-        return Broker(
-            "ready", str(said["cluster"]), members=_nodes(said["members"]), running=_nodes(said["running"]),
-            partitions=_nodes(said["partitions"]), alarms=_texts(said["alarms"]),
-            quorum_queues=int(said["quorum_queues"]), leads=int(said["leads"]),
-            incomplete=_texts(said["incomplete"]), silent=_texts(said["silent"]), guest=bool(said["guest"]),
-            accounts=dict(said.get("accounts", {})))
-    except (ValueError, KeyError, TypeError) as problem:
-        raise Unreadable(f"not the status of a broker: {problem}") from None
+@replies.json_text("not the status of a broker")
+def parse_broker(said: Any) -> Broker:
+    """Parse the output of ``status.erl``."""
+    if said["state"] != "ready":
+        return Broker(str(said["state"]))
+    return Broker(
+        "ready", str(said["cluster"]), members=_nodes(said["members"]), running=_nodes(said["running"]),
+        partitions=_nodes(said["partitions"]), alarms=_texts(said["alarms"]),
+        quorum_queues=int(said["quorum_queues"]), leads=int(said["leads"]),
+        incomplete=_texts(said["incomplete"]), silent=_texts(said["silent"]), guest=bool(said["guest"]),
+        accounts=dict(said.get("accounts", {})))
 
 
 def _nodes(names: list[str]) -> tuple[str, ...]:
@@ -97,13 +94,6 @@ def _nodes(names: list[str]) -> tuple[str, ...]:
 
 def _texts(items: list[str]) -> tuple[str, ...]:
     return tuple(sorted(str(item) for item in items))
-
-
-def parse_port_mapper(reply: JsonValue) -> bool:
-    """Whether epmd accepts connections."""
-    if not isinstance(reply, dict) or not isinstance(reply.get("open"), bool):
-        raise Unreadable("not the outcome of a connection")
-    return reply["open"] is True
 
 
 def asking(address: str) -> Run:
@@ -127,7 +117,7 @@ def probes(site: Site) -> tuple[Probe, ...]:
         Probe(BROKER, {node.name: asking(query_address(site.cluster, node))
                        for node in site.cluster.controllers}, parse_broker),
         Probe(PORT_MAPPER, {name: TcpConnect(address, EPMD_PORT) for name, address in addresses.items()},
-              parse_port_mapper),
+              replies.is_open),
         active(WATCHDOG, WATCHDOG_UNIT, addresses),
     )
 
@@ -152,32 +142,26 @@ _FORCE_BOOT = ("If all remaining brokers wait for Mnesia tables because one is p
                "force_boot, systemctl start rabbitmq-server")
 
 
-@dataclass(frozen=True, slots=True)
-class Complete:
-    """Every quorum queue has its full number of replicas. Each broker knows all queues."""
+def _is_complete(broker: Broker, _node: str) -> Judgement:
+    seen = str(broker.incomplete)
+    if broker.incomplete:
+        named = ", ".join(broker.incomplete)
+        return Judgement(False, f"quorum queues with too few replicas: {named} ({_GROW})", seen)
+    return Judgement(True, str(COMPLETE), seen)
 
-    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        fact = Fact(BROKER, "incomplete", desired=())
-        inner = fact.evaluate(snapshot, node)
-        if inner.truth is not False:
-            return inner
-        few = fact.seen(snapshot, node)
-        named = ", ".join(map(str, few)) if isinstance(few, tuple) else few
-        return Evaluation(False, f"{node}: quorum queues with too few replicas: {named} ({_GROW})",
-                          inner.consulted)
 
-    def __str__(self) -> str:
-        return "every quorum queue has all its replicas"
+COMPLETE = Check(BROKER, Broker, "every quorum queue has all its replicas", _is_complete, fact="incomplete")
+"""Each broker knows all queues."""
 
 
 def complete(site: Site) -> Predicate:
     """Every broker reports ``Complete``."""
-    return OnEvery(site.controllers, Complete())
+    return OnEvery(site.controllers, COMPLETE)
 
 
 def complete_as_can_be(site: Site) -> Predicate:
     """No broker reports a missing replica, or a broker is not ready and so cannot take a replica."""
-    return Either((OnEvery(site.controllers, unless_false(Complete())),
+    return Either((OnEvery(site.controllers, unless_false(COMPLETE)),
                    OnAny(site.controllers, Not(Surely(SERVES)))))
 
 
@@ -190,7 +174,7 @@ def others_enough(site: Site) -> Predicate:
     """The other brokers are healthy, and stopping this one costs no queue its majority: all replicas exist,
     or this broker is known not to be ready."""
     return All((OnOthers(site.controllers, healthy(site)),
-                Either((OnOthers(site.controllers, Complete()),
+                Either((OnOthers(site.controllers, COMPLETE),
                         Surely(Fact(BROKER, "state", Test.NE, "ready"))))))
 
 

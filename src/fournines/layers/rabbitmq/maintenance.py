@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.operation import Work
 from fournines.blueprint.predicate import All, Either, Fact, Not, OnAny, Surely
@@ -35,14 +36,11 @@ def _is_clustered(site: Site, node: str) -> bool:
 
 
 def _probes(site: Site, node: str) -> tuple[Probe, ...]:
-    def has_drop_in(reply: JsonValue) -> bool:
-        return isinstance(reply, dict) and reply.get(DROP_IN) is not None
-
     def says_true(reply: JsonValue) -> bool:
-        return isinstance(reply, dict) and str(reply.get("stdout")).strip() == "true"
+        return replies.stripped(reply) == "true"
 
     asking = health.asking(artifacts.query_address(site.cluster, site.cluster.node(node)))
-    return (Probe(DRAINS_AT_START, {node: FileFacts((DROP_IN,))}, has_drop_in),
+    return (Probe(DRAINS_AT_START, {node: FileFacts((DROP_IN,))}, replies.any_exists),
             Probe(IN_MAINTENANCE, {node: replace(asking, stdin=_QUESTION)}, says_true),
             active(STARTED, artifacts.BROKER_UNIT, (node,)))
 
@@ -63,7 +61,7 @@ def drain(site: Site, node: str) -> Work:
                until=Gate(done, _MOVED_S), needs=(at_start.name,))
     replicated = Invariant(
         f"every quorum queue keeps its majority without {node}",
-        Either((OnAny(site.controllers, health.Complete()), OnAny((node,), _STOPPED))),
+        Either((OnAny(site.controllers, health.COMPLETE), OnAny((node,), _STOPPED))),
         "fournines apply adds the missing replicas")
     return Work((at_start, now), _probes(site, node), (replicated,))
 

@@ -4,15 +4,18 @@ from __future__ import annotations
 
 import json
 import re
-from abc import ABC, abstractmethod
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from fournines.blueprint.contribution import Invariant, StuckResource
-from fournines.blueprint.predicate import Evaluation, FirstKnown
-from fournines.blueprint.requests import JsonValue, Run
+from fournines.blueprint import replies
+from fournines.blueprint.check import Check, Judgement
+from fournines.blueprint.contribution import Contribution, Invariant, StuckResource
+from fournines.blueprint.predicate import Answers, FirstKnown, Predicate, unless_false
+from fournines.blueprint.replies import Completed
+from fournines.blueprint.requests import Run
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
+from fournines.blueprint.steps import On, Step
 from fournines.cluster.topology import Cluster
 from fournines.findings import Severity
 from fournines.layers.common.layer import Site
@@ -21,6 +24,7 @@ from fournines.layers.openstack.tenant_work.description import (
     CHANGED,
     SLOW_STUCK_S,
     STUCK_S,
+    Correction,
     Listing,
     sql_list,
 )
@@ -96,19 +100,18 @@ def probe(site: Site, older_than_s: float | None = None, ids: Collection[str] = 
                  costly=True)
 
 
-def parse(reply: JsonValue) -> WorkFacts:
+@replies.command
+def parse(done: Completed) -> WorkFacts:
     """A service whose schema does not exist yet has no work."""
-    output, errors = (str(reply.get(name, "")) if isinstance(reply, dict) else ""
-                      for name in ("stdout", "stderr"))
-    failures = [line for line, code in re.findall(r"(?m)^(ERROR (\d+).*)", errors)
+    failures = [line for line, code in re.findall(r"(?m)^(ERROR (\d+).*)", done.stderr)
                 if code not in _NOT_MIGRATED]
-    if failures or _END not in output:
+    if failures or _END not in done.stdout:
         raise Unreadable(failures[0] if failures else "the database has no records of Keystone")
     stuck: list[StuckResource] = []
     running: dict[tuple[str, str], dict[str, int]] = {}
     disabled: dict[tuple[str, str], str] = {}
     damaged: list[str] = []
-    for line in output.splitlines():
+    for line in done.stdout.splitlines():
         try:
             row: list[Any] = ["" if field is None else field for field in json.loads(line)]
         except ValueError:
@@ -140,51 +143,51 @@ def stuck_resources(snapshot: Snapshot) -> tuple[StuckResource, ...]:
     return facts.stuck if facts else ()
 
 
-class AboutWork(ABC):
-    """A condition that holds unless ``problem`` finds something in the probe's value."""
+def about_work(text: str, problem: Callable[[WorkFacts], str]) -> Predicate:
+    """A condition that holds unless ``problem`` finds something in the probe's value. Only its truth is
+    consulted, because jobs come and go while a plan is saved."""
+    def judge(facts: WorkFacts, _node: str) -> Judgement:
+        found = problem(facts)
+        return Judgement(not found, found or text, seen=str(not found))
 
-    @abstractmethod
-    def problem(self, facts: WorkFacts) -> str:
-        """Why the condition does not hold, or an empty string."""
-
-    def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        facts = snapshot.value(node, PROBE)
-        if not isinstance(facts, WorkFacts):
-            return Evaluation(None, f"{node}: {PROBE}: {facts}", ((node, PROBE, str(facts)),))
-        problem = self.problem(facts)
-        return Evaluation(not problem, problem or str(self), ((node, f"{PROBE}.{self}", str(not problem)),))
+    return Check(PROBE, WorkFacts, text, judge, fact=text, names_node=False)
 
 
-@dataclass(frozen=True, slots=True)
-class NothingStuck(AboutWork):
-    """No resource has been in a transitional state for too long."""
-
-    resource: str = ""
-    """The ID of the only one that counts, if any."""
-
-    def problem(self, facts: WorkFacts) -> str:
-        stuck = [resource for resource in facts.stuck if self.resource in ("", resource.id)]
+def nothing_stuck(only: str = "") -> Predicate:
+    """No resource, or not the one with the ID ``only``, has been in a transitional state for too long."""
+    def problem(facts: WorkFacts) -> str:
+        stuck = [resource for resource in facts.stuck if only in ("", resource.id)]
         more = [f"and {len(stuck) - _NAMED} more"] if len(stuck) > _NAMED else []
         return "; ".join((*map(str, stuck[:_NAMED]), *more))
 
-    def __str__(self) -> str:
-        return f"{self.resource} is not stuck" if self.resource else "no tenant's resource is stuck"
+    return about_work(f"{only} is not stuck" if only else "no tenant's resource is stuck", problem)
 
 
-@dataclass(frozen=True, slots=True)
-class Undamaged(AboutWork):
-    """One correction has no rows to change."""
+NothingStuck = nothing_stuck   # for operations/repair.py
 
-    what: str
 
-    def problem(self, facts: WorkFacts) -> str:
-        return f"there are {self.what}" if self.what in facts.damaged else ""
+def _step(site: Site, correction: Correction) -> Step:
+    what = correction.what
+    undamaged = about_work(f"there are no {what}",
+                           lambda facts: f"there are {what}" if what in facts.damaged else "")
+    return Step(f"api: correct {what}", On.FIRST,
+                dict.fromkeys(site.controllers, (sql(correction.statement),)),
+                "an earlier version of the work watchdog or of repair has left them so",
+                unless=unless_false(FirstKnown(site.controllers, undamaged)),
+                only_if=Answers(PROBE), refusal="the database does not answer; see fournines status")
 
-    def __str__(self) -> str:
-        return f"there are no {self.what}"
+
+def contribute(site: Site) -> Contribution:
+    """The probe, the invariant and the corrections. Nothing if no service has such work."""
+    if not listings(site.cluster):
+        return Contribution()
+    steps = [_step(site, correction) for service in chosen(site.cluster)
+             for correction in service.work.corrections]
+    return Contribution(probes=(probe(site),), steps=tuple(steps), invariants=(invariant(site),),
+                        stuck=(stuck_resources,))
 
 
 def invariant(site: Site) -> Invariant:
     """A warning, because one tenant's resource must not block the maintenance of the cloud."""
-    return Invariant(str(NothingStuck()), FirstKnown(site.controllers, NothingStuck()),
+    return Invariant(str(nothing_stuck()), FirstKnown(site.controllers, nothing_stuck()),
                      "fournines repair --dry-run shows what can be done", Severity.WARNING)
