@@ -70,7 +70,7 @@ def host(tmp_path, monkeypatch):
     made = Host(tmp_path)
     for module, name, value in (
             (ceph_setup, "DATA", tmp_path), (osd_volumes, "AT_BOOT", tmp_path),
-            (ceph_setup, "tool", made.tool), (osd_volumes, "tool", made.tool),
+            (ceph_setup, "run", made.tool), (osd_volumes, "run", made.tool),
             (ceph_setup, "holds", made.disks.get), (ceph_setup, "in_use", lambda path: ""),
             (ceph_setup, "_active", lambda: made.active)):
         monkeypatch.setattr(module, name, value)
@@ -283,7 +283,7 @@ def test_the_modules_start_only_after_existing_data_are_held_in_place(cloud):
 def db_rows(host, monkeypatch):
     """What vgs, lvs and pvs report."""
     rows = {"vg": [], "lv": [], "pv": []}
-    monkeypatch.setattr(db_volumes, "tool", lambda *argv: json.dumps({"report": [rows]})
+    monkeypatch.setattr(db_volumes, "run", lambda *argv: json.dumps({"report": [rows]})
                         if argv[0] in ("vgs", "lvs", "pvs") else host.tool(*argv))
     return rows
 
@@ -311,7 +311,7 @@ def test_a_used_db_device_stops_everything(host, db_rows, capsys):
 
 
 def test_a_rebuild_skips_an_osd_without_its_db(host, monkeypatch):
-    monkeypatch.setattr(ceph_rebuild, "tool", host.tool)
+    monkeypatch.setattr(ceph_rebuild, "run", host.tool)
     host.disks.update({"/dev/xa": ONE, "/dev/xb": TWO})
     host.lost_db = ONE
     assert list(ceph_rebuild.blocks(Path("/dev/xa"), "ours")) == [Path(f"/dev/vg/{TWO.uuid}")]

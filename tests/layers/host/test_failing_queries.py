@@ -44,6 +44,8 @@ def systemd(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Systemd
     monkeypatch.setattr(daemon, "is_active", lambda unit: unit != "stopped.service")
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as link:
         link.bind(str(tmp_path / "notify"))
+        daemon.allow(0)   # as the loop does before its first poll
+        link.recv(4096)
         yield Systemd(link)
 
 

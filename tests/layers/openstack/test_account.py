@@ -19,7 +19,7 @@ from fournines.drills.model.settings import KeystoneSettings
 from fournines.errors import SecretsError
 from fournines.layers.openstack import health, procedures
 from fournines.layers.openstack.services.keystone import account, records
-from fournines.on_node.lib.rest import cached_login
+from fournines.on_node.lib.keystone import cached_login
 from fournines.on_node.openstack import host_records, synthetic_check
 from fournines.operations.secret_import import keystone_password
 
@@ -65,8 +65,8 @@ async def as_drill(url, login):
 
 
 CLIENTS = {
-    "probe": lambda url, login, folder: cached_login({**login, "url": url}, folder / "token")[0],
-    "removal": lambda url, login, _: host_records.log_in(**login, url=url)[0],
+    "probe": lambda url, login, folder: cached_login({**login, "url": url}, folder / "token").text,
+    "removal": lambda url, login, _: host_records.log_in({**login, "url": url}).text,
     "check": lambda url, login, folder: synthetic_check.log_in(
         {"routes": {"vip": {"identity": url, "is_public": False}}, "users": {"admin": login},
          "tokens": folder, "timeout_s": 30}, "vip", "admin").text,

@@ -12,7 +12,7 @@ from urllib.parse import parse_qsl, urlsplit
 
 import pytest
 
-from fournines.on_node.lib.rest import cached_login
+from fournines.on_node.lib.keystone import cached_login
 from fournines.on_node.openstack import identity_records
 from fournines.on_node.openstack.identity_records import ApiError, apply, apply_patiently, assigned, heads
 
@@ -194,7 +194,7 @@ def test_the_token_is_reused_between_logins(keystone: Keystone, tmp_path: Path) 
     cached_login(login, kept)
     assert keystone.logins[3:] == ["token", "password", "token"]
     kept.write_text("")   # as while another probe rewrites it
-    assert cached_login(login, kept)[0] == "t2"
+    assert cached_login(login, kept).text == "t2"
 
 
 def test_a_refused_connection_is_an_error(tmp_path: Path) -> None:

@@ -65,7 +65,8 @@ def cluster(monkeypatch) -> Cluster:
     monkeypatch.setattr(agent, "survey", lambda: ({name: name for name in made.computes}, set(MEMBERS)))
     monkeypatch.setattr(agent, "in_service", lambda: made.in_service)
     monkeypatch.setattr(agent, "responds", made.responds)
-    monkeypatch.setattr(agent.polling, "time", made)
+    for module in (agent, agent.polling):
+        monkeypatch.setattr(module, "time", made)
     return made
 
 
