@@ -12,7 +12,7 @@ from cli.test_apply import run
 from fournines import api
 from fournines.blueprint.contribution import Exchange, SecretKind, SecretNeed
 from fournines.blueprint.files import NodeFile
-from fournines.cli.operations.rotate import FixedAccounts
+from fournines.cluster.rotation import FixedAccounts
 from fournines.layers.mariadb.artifacts import ACCOUNTS_SCRIPT, SST_SECRET
 from fournines.layers.openstack.services.keystone import records
 from fournines.operations.rotate.rotation import FIXED_ACCOUNTS, fixed_accounts

@@ -15,8 +15,8 @@ from fournines import api
 from fournines.blueprint.contribution import Exchange, SecretKind, SecretNeed
 from fournines.blueprint.files import NodeFile, digest
 from fournines.blueprint.requests import Failed, Run, RunInUnit, WriteFile
-from fournines.cli.operations.rotate import KeyOwner
 from fournines.cluster.fernet import FernetKeys, former_of
+from fournines.cluster.rotation import KeyOwner
 from fournines.cluster.secrets import fernet_key
 from fournines.layers.openstack.data_keys import BARBICAN, DATA_KEYS, KEYSTONE, DataKeys
 from fournines.layers.openstack.services import keystone
@@ -139,7 +139,7 @@ def test_only_the_chosen_keys_change(cloud):
     assert run(*ROTATE, "--only", "keystone") == 0
     assert cloud.stored(BARBICAN) == former.pop("barbican")
     cloud.assert_replaced(former)
-    assert set(KeyOwner) == set(DATA_KEYS)
+    assert set(KeyOwner) == {*DATA_KEYS, "heat"}
 
 
 def test_a_longer_repository_with_a_row_under_its_oldest_key_is_replaced(cloud):

@@ -17,6 +17,9 @@ from fournines.cluster.secrets import SecretStore
 from fournines.layers.common import tls
 from fournines.layers.common.layer import Layer
 from fournines.layers.openstack.services.keystone import FERNET_SECRET
+from fournines.layers.pacemaker.arbitrator import OWN_SECRET
+from fournines.layers.pacemaker.fencing import KEY_SECRET
+from fournines.operations.rotate.rotation import rotate_corosync_key
 from store_cluster import ACCOUNT, FRONT, NODES, READ_BY_RULES, STORE, World, front
 
 KEYS = "/etc/front.keys"
@@ -122,3 +125,37 @@ def test_a_run_that_was_killed_is_finished_without_a_second_rotation(opened, wor
     assert run("rotate", what, "--apply", "--yes") == 0
     assert opened.secrets_file.read_bytes() == stored
     assert run("plan") == 0
+
+
+def test_the_arbitrators_certificates_change_after_corosyncs_key_and_each_only_once(file, world, monkeypatch):
+    needs = (SecretNeed(KEY_SECRET, SecretKind.PASSWORD), SecretNeed(OWN_SECRET, SecretKind.PASSWORD))
+
+    def contribute(site):
+        content = " ".join(site.secret(need.name) for need in needs)
+        return Contribution(files=dict.fromkeys(NODES, (NodeFile(KEYS, content.encode(), secret=True),)))
+
+    def installed() -> list[bytes]:
+        (content,) = on_nodes(world)
+        return content.split()
+
+    spec = make_dataclass("membership", (), frozen=True, namespace={"fencing": (), "arbitrator": ""})
+    layers = (STORE, FRONT, Layer("membership", spec, (), lambda *_: Exchange(secrets=needs), contribute))
+    monkeypatch.setattr("fournines.layers.LAYERS", layers)
+    opened = api.load(file)
+    specs = {**opened.cluster.layers, "membership": spec()}
+    opened = replace(opened, cluster=replace(opened.cluster, layers=specs))
+    monkeypatch.setattr("fournines.operations.applying.refuse_unsafe", lambda _: None)
+    assert api.apply(opened).outcome == "done"
+    key, certificates = installed()
+
+    def die_before_the_second_apply(event):
+        if "wait for the vote" in getattr(event, "title", ""):
+            raise Killed
+
+    with pytest.raises(Killed):
+        api.operate(opened, rotate_corosync_key(), on_event=die_before_the_second_apply)
+    new_key, unchanged = installed()
+    assert (new_key != key, unchanged) == (True, certificates)
+    generated = opened.store().get(OWN_SECRET).encode()
+    assert api.operate(opened, rotate_corosync_key()).outcome == "done"
+    assert installed() == [new_key, generated] != [new_key, certificates]

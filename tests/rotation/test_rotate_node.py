@@ -140,10 +140,17 @@ def test_what_stays_of_a_compute_and_of_a_controller():
     assert staying("cmp1") == (
         ["rotate passwords", "rotate shared-keys", "rotate the computes' CAs",
          "rotate ceph-keys --only instances"], set())
-    assert staying("ctl1")[1] == {
-        "api.heat.encryption-key", "fencing.bmc", "fencing.pdu", "swift.hash-prefix", "swift.hash-suffix"}
+    assert staying("ctl1")[1] == {"fencing.bmc", "fencing.pdu", "swift.hash-prefix", "swift.hash-suffix"}
 
 
 def test_a_compute_that_had_a_certificate_of_the_cluster_s_ca_gets_that_one_replaced():
     parts = node_rotation.rotations(sites("everything")[0], {"tls.chassis.cmp1", "tls.node.cmp1"}, "cmp1")
     assert [operation.name for _, operation in parts] == ["rotate ca"]
+
+
+@pytest.mark.parametrize(("example", "secret", "rotation"), [
+    ("two-node-arbitrator", "membership.arbitrator", "rotate the arbitrator's certificates"),
+    ("three-node-active-passive-zed", "network.metadata", "rotate shared-keys")])
+def test_the_secrets_of_an_arbitrator_and_of_zed_have_a_rotation(example, secret, rotation):
+    parts = node_rotation.rotations(sites(example)[0], {secret}, "node1")
+    assert [operation.name for _, operation in parts] == [rotation]

@@ -1,4 +1,4 @@
-"""The state of password rotation, which the secret store keeps beside the passwords.
+"""What rotations choose among, and the state of password rotation, which the secret store keeps.
 
 RabbitMQ and Keystone allow one password per user, and services restart one at a time. So each service has two
 user names, such as ``glance`` and ``glance-alt``, and a rotation moves it from one to the other.
@@ -22,6 +22,31 @@ class Accounts(StrEnum):
     DATABASE = "database"
     BROKER = "broker"
     KEYSTONE = "keystone"
+
+
+class FixedAccounts(StrEnum):
+    """Whose users keep their names when their passwords change."""
+
+    DRILLS = "drills"
+    GALERA = "galera"
+    HEAT = "heat"
+    TELEMETRY = "telemetry"
+
+
+class CephKeys(StrEnum):
+    """The groups in which Ceph's keys are rotated."""
+
+    CLIENTS = "clients"
+    DAEMONS = "daemons"
+    INSTANCES = "instances"
+
+
+class KeyOwner(StrEnum):
+    """A service that encrypts rows in its database."""
+
+    KEYSTONE = "keystone"
+    BARBICAN = "barbican"
+    HEAT = "heat"
 
 
 class Stage(StrEnum):

@@ -32,6 +32,7 @@ from fournines.operations.record import applied
 from fournines.operations.record.changes import announce, pending
 from fournines.operations.record.precondition import locked, refuse_outdated_store
 from fournines.operations.rotate.fernet_state import note_keys
+from fournines.operations.rotate.spare_heat_keys import refuse_half_rotated
 from fournines.transport.node import Node
 
 _JOINED_S = 600.0   # a joining node may still be copying data after the last step
@@ -107,6 +108,8 @@ async def apply_connected(opened: Opened, store: SecretStore, nodes: Mapping[str
                                   comes_late_s=_JOINED_S if members.joining else COMES_LATE_S,
                                   paced=is_cloud_lab(opened, via), work_timeout_s=opened.work_timeout_s)
 
+    if not opened.repairing:   # the rotation needs every controller, so a lost one must be replaced first
+        refuse_half_rotated(store)
     changes = await pending(opened, store, nodes)
     blueprint = compiled(opened)
     files = applied.Files.of(opened, store)

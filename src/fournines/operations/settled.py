@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import hashlib
+from collections.abc import Sequence
+
 from fournines.engine.plan import Plan
 from fournines.engine.planner import make_plan
 from fournines.engine.steps.decide import CHECKED_AGAIN
@@ -40,3 +43,15 @@ async def require_settled(context: Context, pending: Plan) -> None:
                       hint="nothing was changed. If the nodes are busy, try again later. Otherwise, see "
                            "fournines verify")
     await context.require_healthy()
+
+
+async def is_generated(context: Context, names: Sequence[str]) -> bool:
+    """Whether an unfinished run has replaced these secrets, and they have yet to be installed. Otherwise
+    raises ``Refused`` unless the cluster is healthy and matches its file."""
+    digest = hashlib.sha256("".join(map(context.site.secret, names)).encode()).hexdigest()
+    pending = await pending_changes(context)
+    if context.remember("old key", digest) != digest and pending.exit_code:
+        return True
+    await require_settled(context, pending)
+    context.remembered["old key"] = digest
+    return False

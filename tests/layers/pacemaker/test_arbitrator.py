@@ -244,3 +244,22 @@ def test_the_arbitrators_client_count_is_parsed() -> None:
     assert answers.parse_arbitrator({"rc": 0, "stdout": text, "stderr": ""}) == answers.Arbitrator(2)
     with pytest.raises(Unreadable, match="socket"):
         answers.parse_arbitrator({"rc": 1, "stdout": "", "stderr": "Can't connect to QNetd socket\n"})
+
+
+@pytest.mark.parametrize(("node1", "node2", "marker", "may"), [
+    (WHOLE, WHOLE, "earlier", True),
+    (WITHOUT, WITHOUT, "earlier", True),   # the other side has changed already
+    (Quorum(True, 3, 2, 2, Vote.GIVEN), None, "earlier", False),
+    (Quorum(True, 3, 2, 2, Vote.GIVEN), Quorum(False, 3, 1, 2, Vote.WITHHELD), "earlier", False),
+    (Quorum(False, 3, 1, 2, Vote.WITHHELD), None, "earlier", True),   # only the import brings the vote back
+    (Quorum(False, 3, 1, 2), None, "", True)])
+def test_certificates_are_replaced_only_while_nobody_needs_the_vote(
+        own: Site, node1: Quorum, node2: Quorum | None, marker: str, may: bool) -> None:
+    clients = answers.Arbitrator(int(node1.arbitrator is Vote.GIVEN))
+    values = {"node1": {QUORUM: node1, answers.CERTIFICATES: marker},
+              "arbiter": {answers.ARBITRATOR: clients, answers.CERTIFICATES: marker}}
+    snapshot = (Snapshot({**values, "node2": {QUORUM: node2}}, {}) if node2
+                else Snapshot(values, {"node2": Gone("powered off")}))
+    for step, node in zip(arbitrator.steps(own), ("arbiter", "node1"), strict=True):
+        assert step.only_if
+        assert (step.only_if.evaluate(snapshot, node).truth is True) == may

@@ -28,6 +28,7 @@ def brought(tool: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Impor
     paths = {role: (tmp_path / role / "nssdb", *rest[:-1], "root")
              for role, (_, *rest) in import_certificates.PLACES.items()}
     monkeypatch.setattr(import_certificates, "PLACES", paths)
+    monkeypatch.setattr(import_certificates, "restart", lambda unit: "")
 
     def bring(role: str, content: str) -> tuple[int, Path]:
         bundle = tmp_path / "bundle.pem"
@@ -76,6 +77,21 @@ def test_new_certificates_replace_the_old_ones(
     after = nss(tool, database, "-L", "-n", "Cluster Cert"), (database / "fournines").read_text()
     assert before[0] != after[0]
     assert before[1] != after[1]
+
+
+@pytest.mark.root
+def test_a_replacement_counts_only_once_the_daemon_has_restarted(
+        made: QuorumCertificates, brought: Import, monkeypatch: pytest.MonkeyPatch) -> None:
+    problems = ["", "it failed"]
+    monkeypatch.setattr(import_certificates, "restart", lambda unit: problems.pop())
+    code, database = brought("member", made.member)
+    marker, new = database / "fournines", made_for("demo").member
+    before = marker.read_text()
+    assert (code, len(problems)) == (0, 2)
+    assert (brought("member", new)[0], marker.read_text()) == (1, before)
+    assert brought("member", new)[0] == 0
+    assert marker.read_text() == f"{hashlib.sha256(new.encode()).hexdigest()}\n"
+    assert [path.name for path in database.parent.iterdir()] == ["nssdb"]
 
 
 def test_a_qnetd_that_serves_other_clusters_is_not_changed(

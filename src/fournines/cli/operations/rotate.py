@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from enum import StrEnum
 from pathlib import Path
 from typing import Annotated
 
@@ -19,36 +18,12 @@ from fournines.cli.options import (
     Yes,
     open_for_restarts,
 )
-from fournines.cluster.rotation import Accounts
+from fournines.cluster.rotation import Accounts, CephKeys, FixedAccounts, KeyOwner
 from fournines.operations.connection import Via, is_lab
 from fournines.operations.context import open_cluster
 
 Install = Annotated[bool, typer.Option(
     "--apply", help="Also install them on the nodes, after asking. The cluster must be healthy.")]
-
-
-class FixedAccounts(StrEnum):
-    """The choices of ``rotate accounts``."""
-
-    DRILLS = "drills"
-    GALERA = "galera"
-    HEAT = "heat"
-    TELEMETRY = "telemetry"
-
-
-class CephKeys(StrEnum):
-    """The choices of ``rotate ceph-keys``."""
-
-    CLIENTS = "clients"
-    DAEMONS = "daemons"
-    INSTANCES = "instances"
-
-
-class KeyOwner(StrEnum):
-    """The choices of ``rotate data-keys``."""
-
-    KEYSTONE = "keystone"
-    BARBICAN = "barbican"
 
 
 def add_to(rotating: typer.Typer) -> None:
@@ -144,6 +119,8 @@ def corosync(file: MaybeFile = None, dry_run: DryRun = False, as_json: JsonOpera
              yes: Yes = False) -> int:
     """Replace the key that encrypts Corosync's traffic. No member restarts and no resource moves.
 
+    The certificates of an arbitrator that is a node follow. Its vote is missing for some seconds.
+
     Example: `fournines rotate corosync`
     """
     from fournines.cli.operations.run import run_operation
@@ -224,10 +201,11 @@ def data_keys(
     ssh_config: SshConfig = None, verbose: Verbose = False, yes: Yes = False,
     work_timeout: WorkTimeout = None,
 ) -> int:
-    """Replace Keystone's credential keys and Barbican's master keys, and encrypt the stored data again.
+    """Replace the keys with which Keystone, Barbican and Heat encrypt stored data, and encrypt those again.
 
     Credentials and secrets stay readable throughout. A key is dropped only when every row decrypts without
-    it. Barbican restarts on one node at a time. An interrupted run continues when repeated.
+    it. Barbican restarts on one node at a time. Heat stops on all controllers. An interrupted run continues
+    when repeated.
 
     Examples: `fournines rotate data-keys --dry-run` · `fournines rotate data-keys --only keystone`
     """

@@ -12,7 +12,7 @@ import hashlib
 from fournines.blueprint.boot_disabled import BootDisabled
 from fournines.blueprint.contribution import Invariant, SecretKind, SecretNeed
 from fournines.blueprint.files import NodeFile
-from fournines.blueprint.predicate import All, Answers, Either, Fact, OnEvery, Predicate, Test
+from fournines.blueprint.predicate import All, Answers, Either, Fact, Not, OnEvery, Predicate, Test
 from fournines.blueprint.requests import FileFacts, Run
 from fournines.blueprint.scripts import script
 from fournines.blueprint.snapshot import Probe
@@ -44,7 +44,7 @@ VOTED = Fact(QUORUM, "arbitrator", Test.EQ, Vote.GIVEN)
 # with no quorum device configured needs no spare vote. One whose configured device is not running does.
 SPARE = Either((All((Fact(QUORUM, "arbitrator", Test.EQ, Vote.NOT_ASKED), Fact(DEVICE, desired=False))),
                 Fact(QUORUM, "spare", Test.GE, 1)))
-_READY_S = 60.0
+_READY_S, _IMPORT_S = 60.0, 120.0
 
 
 def name_of(cluster: Cluster) -> str:
@@ -120,15 +120,18 @@ def _bundle(site: Site, role: str) -> str:
 
 
 def services(site: Site, members_healthy: Predicate) -> tuple[Service, ...]:
-    """``members_healthy`` must hold on every member before the arbitrator is restarted."""
+    """``members_healthy`` must hold on every member before the arbitrator is restarted.
+
+    The import script restarts a daemon for new certificates, so the bundle is not among its files."""
     if not site.cluster.arbitrated:
         return ()
     here, members = nodes(site), site.controllers
     started, new = (START_QNETD,) if here else (), units.joining(site)
-    own = (Service(QNETD_UNIT, here, (BUNDLE, units.drop_in(QNETD_UNIT)), Gate(Answers(ARBITRATOR), _READY_S),
-                   others_ok=OnEvery(members, members_healthy), needs=(GIVE_ARBITRATOR,)),) if here else ()
+    own = (Service(QNETD_UNIT, here, (units.drop_in(QNETD_UNIT),), Gate(Answers(ARBITRATOR), _READY_S),
+                   others_ok=OnEvery(members, members_healthy), needs=(GIVE_ARBITRATOR,),
+                   former_files=(BUNDLE,)),) if here else ()
     return (*own, Service(
-        QDEVICE_UNIT, members, (BUNDLE, units.drop_in(QDEVICE_UNIT)), Gate(VOTED, _READY_S),
+        QDEVICE_UNIT, members, (units.drop_in(QDEVICE_UNIT),), Gate(VOTED, _READY_S), former_files=(BUNDLE,),
         needs=(GIVE_MEMBERS, start_of("membership", units.COROSYNC_UNIT), *started), starts_last=new,
         before_last=(units.JOIN_COROSYNC,)))
 
@@ -147,13 +150,28 @@ def steps(site: Site) -> tuple[Step, ...]:
         why = "the arbitrator was removed from the cluster file, and its client would keep restarting"
         return (_removed_client(site).let_go(LET_GO, why, stop=True,
                                    needs=(restart_of("membership", units.COROSYNC_UNIT),)),)
-    given = [(GIVE_MEMBERS, "member", site.controllers)]
-    if nodes(site):
-        given.insert(0, (GIVE_ARBITRATOR, "arbitrator", nodes(site)))
-    return tuple(Step(name, On.EACH, {node: (Run((IMPORT_SCRIPT, role, BUNDLE)),) for node in where},
-                      why="the arbitrator and the members authenticate each other with certificates",
-                      unless=Fact(CERTIFICATES, "", Test.EQ, _marker_digest(site, role)))
-                 for name, role, where in given)
+    members = _import(site, GIVE_MEMBERS, "member", site.controllers,
+                      is_idle=Either((Not(Answers(QUORUM)), Not(VOTED))))
+    if not nodes(site):
+        return (members,)
+    serves_nobody = Either((Not(Answers(ARBITRATOR)), Fact(ARBITRATOR, "members", Test.EQ, 0)))
+    return (_import(site, GIVE_ARBITRATOR, "arbitrator", nodes(site), is_idle=serves_nobody), members)
+
+
+def _import(site: Site, name: str, role: str, where: tuple[str, ...], *, is_idle: Predicate) -> Step:
+    """Replacing a certificate takes the vote away until the other side has its new one too. If every member
+    has quorum, all are in one partition, and their own votes are enough.
+
+    ``is_idle`` holds on a node whose daemon has no vote to lose."""
+    is_first = Fact(CERTIFICATES, "", Test.EQ, "")
+    needs_no_vote = OnEvery(site.controllers, Fact(QUORUM, "quorate"))
+    request = Run((IMPORT_SCRIPT, role, BUNDLE), timeout_s=_IMPORT_S)
+    return Step(name, On.EACH, dict.fromkeys(where, (request,)),
+                why="the arbitrator and the members authenticate each other with certificates",
+                unless=Fact(CERTIFICATES, "", Test.EQ, _marker_digest(site, role)),
+                only_if=Either((is_first, needs_no_vote, is_idle)),
+                refusal="the vote is missing while the certificates change, so every member must have "
+                        "quorum. Bring the others back, then run the command again")
 
 
 def _removed_client(site: Site) -> BootDisabled:

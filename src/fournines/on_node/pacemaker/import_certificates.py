@@ -3,7 +3,7 @@
 
 Usage: import_certificates.py arbitrator|member FILE, where FILE is a PEM bundle of private key, certificate
 and CA certificate. A new database is built beside the old one and replaces it. A marker file in it holds the
-bundle's hash.
+bundle's hash. If it replaces an earlier import, the running daemon is restarted.
 """
 
 import grp
@@ -11,7 +11,6 @@ import hashlib
 import os
 import re
 import secrets
-import shutil
 import subprocess
 import sys
 import tempfile
@@ -25,6 +24,7 @@ PLACES = {
     "arbitrator": (Path("/etc/corosync/qnetd/nssdb"), "QNetd Cert", "CT,,", "coroqnetd"),
     "member": (Path("/etc/corosync/qdevice/net/nssdb"), "Cluster Cert", "CT,c,c", "root"),
 }
+UNITS = {"arbitrator": "corosync-qnetd.service", "member": "corosync-qdevice.service"}
 
 
 def main() -> int:
@@ -37,13 +37,34 @@ def main() -> int:
             made = Path(folder, "nssdb")
             problem = make(made, content.decode().replace("\r\n", "\n"), name, trust)
             if not problem:
-                (made / NOTE).write_text(hashlib.sha256(content).hexdigest() + "\n")
-                give(made, grp.getgrnam(group).gr_gid)
-                shutil.rmtree(place, ignore_errors=True)
-                made.rename(place)
+                problem = install(made, place, hashlib.sha256(content).hexdigest(), group, UNITS[sys.argv[1]])
     if problem:
         print(problem, file=sys.stderr)
     return int(bool(problem))
+
+
+def install(made: Path, place: Path, digest: str, group: str, unit: str) -> str:
+    """Put the new database in place. Returns the error, or an empty string.
+
+    The old marker stays until the daemon has restarted, so that an interrupted run is repeated."""
+    is_replacement = (place / NOTE).exists()
+    (made / NOTE).write_text((place / NOTE).read_text() if is_replacement else digest + "\n")
+    give(made, grp.getgrnam(group).gr_gid)
+    if place.exists():
+        place.rename(made.with_name("former"))
+    made.rename(place)
+    if not is_replacement:
+        return ""
+    problem = restart(unit)
+    if not problem:
+        (place / NOTE).write_text(digest + "\n")
+    return problem
+
+
+def restart(unit: str) -> str:
+    """A stopped daemon stays so. Returns the error, or an empty string."""
+    said = subprocess.run(["systemctl", "try-restart", unit], capture_output=True, text=True)
+    return f"systemctl try-restart {unit}: {said.stderr.strip()}" if said.returncode else ""
 
 
 def foreign(place: Path) -> str:

@@ -12,6 +12,7 @@ from typing import cast
 
 from fournines.blueprint.node_names import name_list
 from fournines.cluster.fernet import former_of
+from fournines.cluster.rotation import CephKeys
 from fournines.cluster.secrets import generate
 from fournines.errors import Refused
 from fournines.layers.ceph import backup, client_keys, keys, users
@@ -51,9 +52,9 @@ def parts(site: Site, held: Collection[str], lost: str = "") -> list[tuple[set[s
         if user.secret.name in held:
             (instances if user.name in in_qemu else clients).append(user)
     of_servers = [user for user in clients if user in (ADMIN, BOOTSTRAP_OSD)]
-    every = {"clients": (clients, partial(_client_stages, ceph, clients)),
-             "daemons": (of_servers, partial(_daemon_stages, ceph)),
-             "instances": (instances, partial(_instance_stages, ceph, instances, lost))}
+    every = {CephKeys.CLIENTS: (clients, partial(_client_stages, ceph, clients)),
+             CephKeys.DAEMONS: (of_servers, partial(_daemon_stages, ceph)),
+             CephKeys.INSTANCES: (instances, partial(_instance_stages, ceph, instances, lost))}
     return [({user.secret.name for user in covered}, Operation(f"{_NAME} --only {kind}", stages))
             for kind, (covered, stages) in every.items() if covered]
 

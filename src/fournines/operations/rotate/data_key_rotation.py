@@ -3,7 +3,7 @@
 Each round is upstream's: encrypt every row with the primary key, promote the staged key, and install the
 keys. A round drops at most the oldest key, and promotes one that every node has, so an ordinary apply is safe
 at any point. Rounds repeat until none of the former keys is left. Until then the secret store lists those,
-and a second run continues from it.
+and a second run continues from it. Heat has a single key; see ``heat_key.py``.
 """
 
 from __future__ import annotations
@@ -14,29 +14,51 @@ from functools import partial
 from fournines.blueprint.operation import Work
 from fournines.cluster.fernet import FernetKeys, former_of
 from fournines.cluster.needs import SecretKind
+from fournines.cluster.rotation import KeyOwner
 from fournines.cluster.secrets import fernet_key
 from fournines.errors import Refused
 from fournines.layers.common.layer import Site
 from fournines.layers.openstack import data_keys
 from fournines.layers.openstack.data_keys import BARBICAN, DATA_KEYS, DataKeys
+from fournines.layers.openstack.services import heat
 from fournines.operations.operation import Apply, Context, Local, Operation, Stage, Steps
 from fournines.operations.rotate.fernet_state import refuse_shared_lab
+from fournines.operations.rotate.heat_key import rotate_heat_key
 from fournines.operations.rotate.rotation import update_scheduled_backups
+from fournines.operations.series import in_turn
 from fournines.operations.settled import pending_changes, require_settled
 
 
 def rotate_data_keys(only: Collection[str] = (), *, on_lab: bool = False) -> Operation:
-    """Replace the keys of those services in ``DATA_KEYS`` that the cluster has, or of those in ``only``."""
+    """Replace the keys of Keystone, Barbican and Heat if the cluster has them, or of those in ``only``."""
     name = " --only ".join(("rotate data-keys", *sorted(set(only))))
     return Operation(name, partial(_stages, only, on_lab),
                      "Replace these keys, and encrypt the stored data again?")
 
 
+def rotate_key_repositories(only: Collection[str] = tuple(DATA_KEYS)) -> Operation:
+    """Replace the keys of those services in ``DATA_KEYS`` that the cluster has and that are in ``only``."""
+    return Operation("rotate data-keys", partial(_repository_stages, only))
+
+
 async def _stages(only: Collection[str], on_lab: bool, context: Context) -> Sequence[Stage]:
-    site = context.site
-    chosen = _chosen(site, only)
+    chosen = _chosen(context.site, only)
     if on_lab:
         refuse_shared_lab(context.opened)
+    context.result["services"] = chosen
+    operations = []
+    if KeyOwner.HEAT in chosen:   # first, because the others cannot apply while it is unfinished
+        operations.append(rotate_heat_key())
+    if DATA_KEYS.keys() & chosen:
+        operations.append(rotate_key_repositories(chosen))
+    if len(operations) == 1:
+        return await operations[0].stages(context)
+    return await in_turn(context, operations)
+
+
+async def _repository_stages(only: Collection[str], context: Context) -> Sequence[Stage]:
+    site = context.site
+    chosen = [keys for name, keys in DATA_KEYS.items() if name in only and keys.secret in site.secrets]
     await context.skip_lost_computes("They do not use these keys")
     restarts = ", restarting Barbican on one node at a time" if BARBICAN in chosen else ""
     install = Apply(f"install the keys{restarts}", every_node=True)
@@ -51,18 +73,18 @@ async def _stages(only: Collection[str], on_lab: bool, context: Context) -> Sequ
     for number in range(1, rounds + 1):
         title = f"promote the staged key, and stage a new one ({number} of {rounds})"
         stages += [encrypt, Local(title, partial(_promote, chosen)), install]
-    context.result["services"] = [each.service.name for each in chosen]
     return [*stages, encrypt, Local("forget the former keys", partial(_forget, chosen)),
             *update_scheduled_backups(context)]
 
 
-def _chosen(site: Site, only: Collection[str]) -> list[DataKeys]:
-    present = [name for name, keys in DATA_KEYS.items() if keys.secret in site.secrets]
-    asked = only or present or DATA_KEYS
+def _chosen(site: Site, only: Collection[str]) -> list[str]:
+    secrets = {name: keys.secret for name, keys in DATA_KEYS.items()} | {KeyOwner.HEAT.value: heat.KEY_SECRET}
+    present = [name for name, secret in secrets.items() if secret in site.secrets]
+    asked = only or present or secrets
     if missing := [name for name in asked if name not in present]:
         raise Refused(f"the cluster {site.cluster.name} has no data keys of {missing[0]}",
                       hint="see api: services: in the cluster file")
-    return [DATA_KEYS[name] for name in present if name in asked]
+    return [name for name in present if name in asked]
 
 
 def _present(site: Site, keys: DataKeys) -> FernetKeys:

@@ -16,16 +16,18 @@ from fournines.layers.common import tls
 from fournines.layers.common.layer import Site
 from fournines.layers.host.artifacts import OWNER_SECRET
 from fournines.layers.openstack.data_keys import DATA_KEYS
-from fournines.layers.openstack.services import nova
+from fournines.layers.openstack.services import heat, nova
 from fournines.layers.openstack.services.keystone import FERNET_SECRET
 from fournines.layers.openstack.services.keystone.records import ADMIN_SECRET
+from fournines.layers.pacemaker import arbitrator
 from fournines.layers.pacemaker.fencing import KEY_SECRET
 from fournines.layers.rabbitmq.artifacts import COOKIE_SECRET
 from fournines.operations.context import Opened
 from fournines.operations.operation import Context, Operation, Stage
 from fournines.operations.rotate import administrator, ceph_rotation, certificates, rotation
-from fournines.operations.rotate.data_key_rotation import rotate_data_keys
+from fournines.operations.rotate.data_key_rotation import rotate_key_repositories
 from fournines.operations.rotate.fernet_state import refuse_shared_lab
+from fournines.operations.rotate.heat_key import rotate_heat_key
 from fournines.operations.series import in_turn
 
 _PUBLIC = (OWNER_SECRET, FSID_SECRET, ".ca", ".certificate", ".conf")   # the ends of names that open nothing
@@ -51,10 +53,12 @@ def rotations(site: Site, held: set[str], node: str) -> list[tuple[set[str], Ope
         ((ADMIN_SECRET,), administrator.rotate_admin_password()),
         (rotation.SHARED_KEYS, rotation.rotate_shared_keys(held)),
         ((COOKIE_SECRET,), rotation.rotate_cookie()),
-        ((KEY_SECRET,), rotation.rotate_corosync_key()),
+        ((KEY_SECRET,), rotation.rotate_authkey()),
+        ((arbitrator.OWN_SECRET,), rotation.rotate_arbitrator()),
         (issuers, certificates.replace_cas(set(issuers.values()))),
         *ceph_rotation.parts(site, held, node),
-        ((each.secret for each in DATA_KEYS.values()), rotate_data_keys()),
+        ((heat.KEY_SECRET,), rotate_heat_key()),
+        ((each.secret for each in DATA_KEYS.values()), rotate_key_repositories()),
         ((FERNET_SECRET,), rotation.revoke_tokens()),
     )
     return [(covered, operation) for names, operation in every if (covered := held.intersection(names))]

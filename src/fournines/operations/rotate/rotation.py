@@ -6,14 +6,14 @@ blueprint, so an ordinary apply is safe at any point, and a second run continues
 
 from __future__ import annotations
 
-import hashlib
 from collections.abc import Collection, Mapping, Sequence
 from functools import partial
+from itertools import chain
 
 from fournines.cluster import rotation
 from fournines.cluster.fernet import former_of
 from fournines.cluster.needs import TLS_AUTHORITY, SecretKind, SecretNeed
-from fournines.cluster.rotation import Accounts
+from fournines.cluster.rotation import Accounts, FixedAccounts
 from fournines.cluster.secrets import generate
 from fournines.cluster.tls import authority
 from fournines.engine.compile import compile
@@ -23,6 +23,7 @@ from fournines.layers.backup import copies
 from fournines.layers.common import backends, tls
 from fournines.layers.common.layer import Site
 from fournines.layers.host import expiry
+from fournines.layers.linuxbridge import artifacts as linuxbridge
 from fournines.layers.mariadb import DRILL, sst_password
 from fournines.layers.mariadb.artifacts import SST_SECRET
 from fournines.layers.nova_compute import migration
@@ -31,6 +32,7 @@ from fournines.layers.openstack.services.ceilometer import agents as ceilometer_
 from fournines.layers.openstack.services.keystone import FERNET_SECRET, openid
 from fournines.layers.openstack.services.keystone.records import DRILL_SECRET, rotated_users
 from fournines.layers.openstack.settings import TOKEN_CACHE_SECRET
+from fournines.layers.pacemaker import arbitrator
 from fournines.layers.pacemaker.fencing import KEY_SECRET
 from fournines.layers.pacemaker_remote.artifacts import KEY_SECRET as REMOTE_KEY_SECRET
 from fournines.layers.rabbitmq import cookie
@@ -44,18 +46,22 @@ from fournines.operations.rotate.fernet_state import (
     require_applied,
     too_early_s,
 )
-from fournines.operations.settled import pending_changes, require_settled
+from fournines.operations.series import in_turn
+from fournines.operations.settled import is_generated, pending_changes, require_settled
 
-FIXED_ACCOUNTS = {"drills": (DRILL_SECRET, DRILL.secret, DRILL_ACCOUNT.secret),
-                  "galera": (SST_SECRET,),
-                  "heat": (heat.IDENTITY_SECRET, heat.STACK_DOMAIN.secret),
-                  "telemetry": (aodh.IDENTITY_SECRET, ceilometer_agents.SERVICE.identity_secret)}
+FIXED_ACCOUNTS: Mapping[str, tuple[str, ...]] = {
+    FixedAccounts.DRILLS: (DRILL_SECRET, DRILL.secret, DRILL_ACCOUNT.secret),
+    FixedAccounts.GALERA: (SST_SECRET,),
+    FixedAccounts.HEAT: (heat.IDENTITY_SECRET, heat.STACK_DOMAIN.secret),
+    FixedAccounts.TELEMETRY: (aodh.IDENTITY_SECRET, ceilometer_agents.SERVICE.identity_secret)}
 """The passwords of the users that keep their names, most of them because records refer to them."""
-_MEANWHILE = {"drills": "a drill that is running fails",
-              "galera": "MariaDB restarts on one node at a time",
-              "heat": "until Heat has restarted, it refuses requests, and stacks that are in progress fail",
-              "telemetry": "until Aodh and Ceilometer have restarted, alarms wait and samples are lost"}
+_MEANWHILE: Mapping[str, str] = {
+    FixedAccounts.DRILLS: "a drill that is running fails",
+    FixedAccounts.GALERA: "MariaDB restarts on one node at a time",
+    FixedAccounts.HEAT: "until Heat has restarted, it refuses requests, and stacks that are in progress fail",
+    FixedAccounts.TELEMETRY: "until Aodh and Ceilometer have restarted, alarms wait and samples are lost"}
 SHARED_KEYS = {backends.METADATA_SECRET: "instances get no metadata", migration.SECRET: "migrations fail",
+               linuxbridge.METADATA_SECRET: "the metadata agent's requests are refused",
                copies.SECRET: "backups are not copied", TOKEN_CACHE_SECRET: "more tokens go to Keystone",
                horizon.KEY_SECRET: "the dashboard's sessions end",
                openid.COOKIE_SECRET: "logins through OpenID Connect fail",
@@ -66,13 +72,17 @@ _FORMER_COOKIE = former_of(COOKIE_SECRET)   # only during a rotation
 
 def rotate_passwords(only: Collection[Accounts] = (), *, on_lab: bool = False) -> Operation:
     """Move every service to new accounts, or only to those of the kinds in ``only``."""
-    kinds = [kind for kind in Accounts if kind in only or not only]
-    return Operation("rotate passwords", partial(_password_stages, kinds, bool(only), on_lab, None))
+    async def stages(context: Context) -> Sequence[Stage]:
+        if on_lab:
+            refuse_shared_lab(context.opened)
+        return await _password_stages(_passwords_of_kinds(context.site, only), context)
+
+    return Operation("rotate passwords", stages)
 
 
 def rotate_passwords_of(names: Collection[str]) -> Operation:
     """Move only the accounts with these passwords, so that the other services need no restart."""
-    return Operation("rotate passwords", partial(_password_stages, list(Accounts), False, False, names))
+    return Operation("rotate passwords", partial(_password_stages, names))
 
 
 def rotate_accounts(only: Collection[str] = (), *, on_lab: bool = False) -> Operation:
@@ -98,8 +108,18 @@ def revoke_tokens() -> Operation:
 
 
 def rotate_corosync_key() -> Operation:
-    """Replace Corosync's key on the running members."""
+    """Replace Corosync's key on the running members, and then the arbitrator's certificates."""
     return Operation("rotate corosync", _corosync_stages)
+
+
+def rotate_authkey() -> Operation:
+    """Replace only Corosync's key."""
+    return Operation("rotate corosync", _authkey_stages)
+
+
+def rotate_arbitrator() -> Operation:
+    """Replace the certificates of an arbitrator that is a node, those of its members, and their CA."""
+    return Operation("rotate the arbitrator's certificates", _arbitrator_stages)
 
 
 def rotate_fernet_keys(*, install: bool = False) -> Operation:
@@ -132,22 +152,35 @@ def update_scheduled_backups(context: Context) -> list[Stage]:
     return [Apply("give scheduled backups the new secret store")] if is_scheduled else []
 
 
-async def _password_stages(kinds: Sequence[Accounts], is_choice: bool, on_lab: bool,
-                           names: Collection[str] | None, context: Context) -> Sequence[Stage]:
-    opened = context.opened
-    if on_lab:
-        refuse_shared_lab(opened)
+def _passwords_of_kinds(site: Site, kinds: Collection[Accounts]) -> set[str] | None:
+    """None stands for no choice."""
+    every, names = service_accounts(site), set[str]()
+    for kind in kinds:
+        if not every[kind]:
+            raise _no_account(site, kind)
+        names.update(every[kind])
+    return names or None
+
+
+def _no_account(site: Site, kind: Accounts) -> Refused:
+    return Refused(f"no service of the cluster {site.cluster.name} has a {kind} account",
+                   hint="see api: services: in the cluster file")
+
+
+async def _password_stages(chosen: Collection[str] | None, context: Context) -> Sequence[Stage]:
+    """Without ``chosen`` passwords, those of an unfinished rotation, or else all."""
     site = context.site
     state, every = site.rotation, service_accounts(site)
-    asked = {secret for kind in kinds for secret in every[kind] if names is None or secret in names}
+    asked = set(chain(*every.values()))
+    if chosen is not None:
+        asked.intersection_update(chosen)
     await context.skip_lost_computes("They get the new passwords with the next apply. Until then Nova cannot "
                                      "reach them, and their instances stay as they are")
     if state.stage is None:
-        if empty := [kind for kind in kinds if not every[kind] and (is_choice or not asked)]:
-            raise Refused(f"no service of the cluster {opened.cluster.name} has a {empty[0]} account",
-                          hint="see api: services: in the cluster file")
+        if not asked:
+            raise _no_account(site, Accounts.DATABASE)
         await require_settled(context, await pending_changes(context))
-    elif (is_choice or names is not None) and not asked <= state.other.keys():
+    elif chosen is not None and not asked <= state.other.keys():
         raise Refused("an unfinished rotation covers other accounts",
                       hint="finish it first: run fournines rotate passwords without --only")
     else:
@@ -238,7 +271,7 @@ async def _shared_key_stages(only: Collection[str], on_lab: bool, context: Conte
     names = [name for name in SHARED_KEYS if name in only and name in context.site.secrets]
     if not names:
         raise Refused(f"the cluster {context.opened.cluster.name} has no such keys",
-                      hint="they belong to the layers api, compute and backup")
+                      hint="they belong to the layers api, compute, network and backup")
     await context.skip_lost_computes("They get the new keys with the next apply")
     context.notice(f"until every node has the new keys, {'; '.join(SHARED_KEYS[name] for name in names)}")
     return await _in_place(context, names, "new keys")
@@ -246,7 +279,7 @@ async def _shared_key_stages(only: Collection[str], on_lab: bool, context: Conte
 
 async def _in_place(context: Context, names: Sequence[str], what: str) -> Sequence[Stage]:
     install = Apply(f"install the {what}{_restarts(context, names)}")
-    if await _is_generated(context, names):
+    if await is_generated(context, names):
         return [install]
     return [Local(f"generate {what}", partial(_replace, names)), install]
 
@@ -282,27 +315,34 @@ async def _cookie_stages(on_lab: bool, context: Context) -> Sequence[Stage]:
 
 
 async def _corosync_stages(context: Context) -> Sequence[Stage]:
+    """In turn, so that the members have the arbitrator's vote while they switch their key."""
+    if arbitrator.OWN_SECRET in context.site.secrets:
+        return await in_turn(context, (rotate_authkey(), rotate_arbitrator()))
+    return await _authkey_stages(context)
+
+
+async def _authkey_stages(context: Context) -> Sequence[Stage]:
     cluster = context.opened.cluster
     if "membership" not in cluster.layers:
         raise Refused(f"the cluster {cluster.name} does not run Corosync",
                       hint="only clusters with the layer membership have its key")
     await context.skip_lost_computes("They do not use this key")
     install = Apply("write the key on every member, and reload Corosync")
-    if await _is_generated(context, (KEY_SECRET,)):
+    if await is_generated(context, (KEY_SECRET,)):
         return [install]
     return [Local("generate a new key", partial(_replace, (KEY_SECRET,))), install]
 
 
-async def _is_generated(context: Context, names: Sequence[str]) -> bool:
-    """Whether an unfinished run has replaced these secrets, and they have yet to be installed. Otherwise
-    raises ``Refused`` unless the cluster is healthy and matches its file."""
-    digest = hashlib.sha256("".join(map(context.site.secret, names)).encode()).hexdigest()
-    pending = await pending_changes(context)
-    if context.remember("old key", digest) != digest and pending.exit_code:
-        return True
-    await require_settled(context, pending)
-    context.remembered["old key"] = digest
-    return False
+async def _arbitrator_stages(context: Context) -> Sequence[Stage]:
+    """The apply's steps prove that nobody needs the vote, and its final check that the vote is back."""
+    await context.skip_lost_computes("They do not use these certificates")
+    context.notice("until both sides have their new certificates, the arbitrator does not vote, and no "
+                   "member may fail")
+    names = (arbitrator.OWN_SECRET,)
+    install = Apply("import them on the arbitrator and the members, and wait for the vote")
+    if await is_generated(context, names):
+        return [install]
+    return [Local("generate new certificates", partial(_replace, names)), install]
 
 
 async def _replace(names: Collection[str], context: Context) -> None:
@@ -319,7 +359,7 @@ async def _fernet_stages(install: bool, context: Context) -> Sequence[Stage]:
     last = [Apply("install the keys")] if install else []
     if install:
         await context.skip_lost_computes("They do not use these keys")
-        if await _is_generated(context, (FERNET_SECRET,)):
+        if await is_generated(context, (FERNET_SECRET,)):
             return last
     require_applied(opened, context.store)
     if left_s := too_early_s(opened, context.store):
@@ -358,7 +398,7 @@ async def _certificate_stages(install: bool, context: Context) -> Sequence[Stage
         await context.skip_lost_computes("They get their certificates with the next apply")
         if expired := await certificates.expired(context):
             return certificates.repair(context, expired)
-        if await _is_generated(context, [need.name for need in needs]):
+        if await is_generated(context, [need.name for need in needs]):
             return last
 
     async def issue(context: Context) -> None:
