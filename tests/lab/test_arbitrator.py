@@ -14,6 +14,7 @@ from pathlib import Path
 import pytest
 
 from fournines.lab.lab import Lab
+from fournines.layers.pacemaker.arbitrator import NSS
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane, one_at_a_time, up_and_applied
 from lab.test_replacing_pacemaker import started
@@ -112,6 +113,28 @@ def test_the_vote_requires_tls_with_a_client_certificate(plane: ControlPlane) ->
     for name in MEMBERS:
         assert "two_node (u8) = 1" not in on(lab, name, "corosync-cmapctl")
         assert "Qdevice" in on(lab, name, "corosync-quorumtool", "-s")
+
+
+def test_the_certificates_are_rotated_and_the_vote_comes_back(plane: ControlPlane) -> None:
+    def imported() -> set[str]:
+        """The CAs in the nodes' NSS databases."""
+        roles = {**dict.fromkeys(MEMBERS, "member"), ARBITRATOR: "arbitrator"}
+        return {on(plane.lab, node, "certutil", "-L", "-d", f"sql:{NSS[role]}", "-n", "QNet CA", "-a")
+                for node, role in roles.items()}
+
+    holder, corosync = holders(plane), [started(plane, name) for name in MEMBERS]
+    fenced = len(plane.lab.bmc.actions())
+    for command in (("corosync",), ("node", ARBITRATOR)):
+        (former,) = imported()
+        done = plane.run("rotate", *command, "--yes")
+        assert done.code == 0, done.out + done.err
+        (new,) = imported()
+        assert new != former
+        for name in MEMBERS:
+            assert "A,V" in on(plane.lab, name, "corosync-quorumtool", "-s")
+        plane.assert_no_plan()
+    assert (holders(plane), [started(plane, name) for name in MEMBERS]) == (holder, corosync)
+    assert len(plane.lab.bmc.actions()) == fenced
 
 
 def test_the_holder_of_the_vip_loses_power(plane: ControlPlane) -> None:
