@@ -25,6 +25,7 @@ import time
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
+from logging import INFO, WARNING
 from pathlib import Path
 from typing import Any, NoReturn
 
@@ -247,14 +248,15 @@ class QuorumDaemon:
                     remove(address)
             if router.fault != before:
                 what = f"yields the VIP: {router.fault}" if router.fault else "may hold the VIP again"
-                news.append(f"{router.name}: {router.node} {what}")
+                news.append((WARNING if router.fault else INFO, f"{router.name}: {router.node} {what}"))
         unheard = " ".join(sorted(self._peers - heard.keys()))
         self._note("unheard", unheard)
         if may_fault and unheard != self._logged_unheard:
             self._logged_unheard = unheard
-            news.append(f"hears no quorum daemon on {unheard}" if unheard else "hears all quorum daemons")
-        if news:   # last, because the journal may block
-            log.warning("\n".join(news))
+            news.append((WARNING, f"hears no quorum daemon on {unheard}") if unheard
+                        else (INFO, "hears all quorum daemons"))
+        for level, line in news:   # last, because the journal may block
+            log.log(level, line)
 
     def _note(self, name: str, line: str) -> None:
         if self._noted.get(name) != line:

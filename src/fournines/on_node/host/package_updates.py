@@ -20,13 +20,12 @@ import fcntl
 import json
 import os
 import re
-import subprocess
 import sys
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 
-from fournines.on_node.lib import files
+from fournines.on_node.lib import commands, files
 
 POLICY = Path("/usr/sbin/policy-rc.d")
 # Without the variable it denies everything, so a copy that a power loss leaves behind restarts nothing.
@@ -101,11 +100,9 @@ def report(simulation: str, listing: str, layers: Mapping[str, Sequence[str]]) -
 
 def run(*argv: str) -> str:
     """The command's output. If it fails, exit with the end of that."""
-    done = subprocess.run(argv, env={**os.environ, **ENVIRONMENT}, stdin=subprocess.DEVNULL,
-                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace",
-                          check=False)
+    done = commands.attempt(*argv, env={**os.environ, **ENVIRONMENT}, timeout_s=None)
     if done.returncode:
-        sys.exit("\n".join(done.stdout.splitlines()[-20:]))
+        sys.exit("\n".join((done.stdout + done.stderr).splitlines()[-20:]))
     return done.stdout
 
 
@@ -153,8 +150,8 @@ def finish_interrupted() -> None:
     """apt refuses to work while dpkg has a journal. Packages that cannot be configured yet are left to it."""
     if any(Path("/var/lib/dpkg/updates").iterdir()):
         with policy():
-            subprocess.run(("/usr/bin/dpkg", "--force-confdef", "--force-confold", "--configure", "-a"),
-                           env={**os.environ, **ENVIRONMENT}, stdin=subprocess.DEVNULL, check=False)
+            commands.attempt("/usr/bin/dpkg", "--force-confdef", "--force-confold", "--configure", "-a",
+                             env={**os.environ, **ENVIRONMENT}, timeout_s=None)
 
 
 if __name__ == "__main__":

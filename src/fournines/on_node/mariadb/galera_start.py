@@ -394,9 +394,9 @@ class Watchdog:
 def main(arguments: Sequence[str]) -> None:
     """``start``, ``done`` or ``watch``."""
     os.umask(0o022)  # the unit's umask would hide the files from the health endpoint
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))  # so that the published state is removed
     match arguments:
         case ["start"]:
+            signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))  # so that the published state is removed
             start(Settings.load())
         case ["done"]:
             done()

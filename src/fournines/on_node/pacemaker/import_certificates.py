@@ -11,10 +11,11 @@ import hashlib
 import os
 import re
 import secrets
-import subprocess
 import sys
 import tempfile
 from pathlib import Path
+
+from fournines.on_node.lib.commands import attempt
 
 NOTE = "fournines"
 AUTHORITY = "QNet CA"
@@ -63,7 +64,7 @@ def install(made: Path, place: Path, digest: str, group: str, unit: str) -> str:
 
 def restart(unit: str) -> str:
     """A stopped daemon stays so. Returns the error, or an empty string."""
-    said = subprocess.run(["systemctl", "try-restart", unit], capture_output=True, text=True)
+    said = attempt("systemctl", "try-restart", unit, timeout_s=None)
     return f"systemctl try-restart {unit}: {said.stderr.strip()}" if said.returncode else ""
 
 
@@ -99,15 +100,14 @@ def make(database: Path, content: str, name: str, trust: str) -> str:
             ("openssl", "pkcs12", "-export", "-in", bundle, "-name", name, "-out", packed,
              "-passout", f"file:{outside}"),
             ("pk12util", "-i", packed, *in_it, "-k", inside, "-w", outside)):
-        said = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True)
+        said = attempt(*command)
         if said.returncode:
             return f"{' '.join(map(str, command[:2]))}: {(said.stderr or said.stdout).strip()}"
     return ""
 
 
 def signed_by_itself(certificate: str) -> bool:
-    said = subprocess.run(["openssl", "x509", "-noout", "-subject_hash", "-issuer_hash"], input=certificate,
-                          capture_output=True, text=True)
+    said = attempt("openssl", "x509", "-noout", "-subject_hash", "-issuer_hash", stdin=certificate)
     return len(set(said.stdout.split())) == 1
 
 
