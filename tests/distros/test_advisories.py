@@ -7,15 +7,17 @@ import socket
 import threading
 from dataclasses import replace
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
 
 import pytest
+from packaging.version import Version
 
 from distros.test_locked_release import HASH, written
 from fournines import api
 from fournines.cli import run
 from fournines.distros import ceph, platform_of
-from fournines.distros.advisories import known
-from fournines.operations.checking.exposure import CONDITIONS
+from fournines.distros.advisories import engines, known
+from fournines.operations.checking.exposure import CONDITIONS, Status
 
 NO_VERIFICATION = "config: {glance: {oslo_messaging_rabbit: {ssl_enforce_hostname_verification: false}}}"
 OF_CEPH = {"CVE-2025-30156": "protected", "CVE-2026-50152": "protected", "CVE-2026-39944": "unused",
@@ -24,10 +26,24 @@ ENTRIES = {"GHSA-1": {"aliases": ["CVE-2099-1"], "summary": "A \x1b[2J flaw"},
            "PYSEC-1": {"aliases": ["CVE-2099-1"], "details": "The same flaw"},
            "PYSEC-2": {"details": "On the second page\nmore"},
            "GHSA-3": {"aliases": ["CVE-2026-90460"], "summary": "Known to the release"}}
+ENGINES = {engine.name for engine in engines()}
+SMALLEST = Path(__file__).parents[2] / "examples" / "smallest.yaml"
 
 
-def statuses(file) -> dict[str, str]:
-    return {advisory.id: advisory.status for advisory in api.advisories(api.load(file)).advisories}
+def of_debian(cve: str, fixed_in: str) -> dict:
+    affected = [{"package": {"name": "rabbitmq-server", "ecosystem": ecosystem},
+                 "ranges": [{"events": [{"introduced": "0"}, *[{"fixed": "9-1"}] * (ecosystem == fixed_in)]}]}
+                for ecosystem in ("Debian:13", "Debian:14")]
+    return {f"DEBIAN-{cve}": {"upstream": [cve], "details": "A flaw", "affected": affected}}
+
+
+OF_DEBIAN = {**of_debian("CVE-2099-2", "Debian:14"), **of_debian("CVE-2099-3", "Debian:13"),
+             **of_debian("CVE-2026-66079", ""), **of_debian("CVE-2026-67419", "")}
+
+
+def statuses(file, *, of_engines: bool = False) -> dict[str, str]:
+    return {advisory.id: advisory.status for advisory in api.advisories(api.load(file)).advisories
+            if (advisory.package in ENGINES) == of_engines}
 
 
 class Osv(BaseHTTPRequestHandler):
@@ -37,6 +53,8 @@ class Osv(BaseHTTPRequestHandler):
         self.answer(self.server.broken or {"results": [self.result(query) for query in queries]})
 
     def result(self, query: dict) -> dict:
+        if query["package"] == {"name": "rabbitmq-server", "ecosystem": "Debian:13"}:
+            return {"vulns": [{"id": name} for name in OF_DEBIAN]}
         if query["package"] != {"name": "keystone", "ecosystem": "PyPI"}:
             return {}
         if query.get("page_token") == "more":
@@ -44,7 +62,7 @@ class Osv(BaseHTTPRequestHandler):
         return {"vulns": [{"id": "GHSA-1"}, {"id": "PYSEC-1"}, {"id": "GHSA-3"}], "next_page_token": "more"}
 
     def do_GET(self) -> None:
-        self.answer(ENTRIES[self.path.removeprefix("/v1/vulns/")])
+        self.answer((ENTRIES | OF_DEBIAN)[self.path.removeprefix("/v1/vulns/")])
 
     def answer(self, data: dict) -> None:
         self.send_response(200)
@@ -68,7 +86,7 @@ def osv(monkeypatch):
 @pytest.mark.parametrize("release", ["2026.1", "2026.2"])
 def test_every_advisory_knows_the_locked_version(release):
     environment = platform_of(release).release.environment
-    for advisory in (each for each in known() if each.package != "ceph"):
+    for advisory in (each for each in known() if each.package not in ("ceph", *ENGINES)):
         assert advisory.affects(environment.wheel(advisory.package).version) is not None, advisory.id
         assert advisory.condition in ("", *CONDITIONS)
 
@@ -84,11 +102,11 @@ def test_what_the_lock_has_not_fixed_is_listed(tmp_path):
 
 def test_ceph_is_listed_on_a_packaged_release_too_and_an_external_one_is_unknown(tmp_path, capsys):
     file = written(tmp_path, "cloud", release="2025.1")
-    assert (run(["advisories", str(file)]), statuses(file)) == (0, OF_CEPH)
+    assert (run(["advisories", str(file)]), statuses(file)) == (1, OF_CEPH)
     assert "is exposed until fournines upgrade" in " ".join(capsys.readouterr().out.split())
     external = file.read_text().replace("file_size: 10GiB", "external: {config: a, keyrings: b}")
     file.write_text(external.replace("storage, ", ""))
-    assert (run(["advisories", str(file)]), statuses(file)["CVE-2025-30156"]) == (2, "unknown")
+    assert (run(["advisories", str(file)]), statuses(file)["CVE-2025-30156"]) == (1, "unknown")
 
 
 def test_a_lock_without_the_fix_of_ceph_is_exposed(tmp_path, monkeypatch):
@@ -123,10 +141,45 @@ def test_check_names_what_is_exposed_and_keeps_its_json(tmp_path, capsys):
     assert ("CVE-2026-90460 (keystone)" in err, "OSSN-0101" in err) == (True, False)
 
 
-def test_a_packaged_release_points_to_debian(tmp_path, capsys, osv):
-    file = written(tmp_path, "three-controllers", release="2025.1")
+def test_a_new_cloud_is_exposed_only_where_no_remedy_exists():
+    exposed = api.advisories(api.load(SMALLEST)).having(Status.EXPOSED)
+    assert {advisory.id for advisory in exposed} == {"CVE-2026-5367", "CVE-2026-5265"}
+    assert all("Debian 13 had no fixed package" in advisory.remedy for advisory in exposed)
+
+
+def test_each_advisory_of_an_engine_has_a_source_and_a_condition():
+    for advisory in known():
+        if advisory.package in ENGINES:
+            assert advisory.reference, advisory.id
+            assert advisory.condition in CONDITIONS or advisory.protected or advisory.unused, advisory.id
+    for engine in engines():
+        Version(engine.upstream_version)
+
+
+def test_only_installed_engines_are_listed_and_the_firewall_decides(tmp_path):
+    with_firewall = statuses(SMALLEST, of_engines=True)
+    assert (with_firewall["CVE-2026-66079"], with_firewall["CVE-2026-81627"]) == ("protected", "unknown")
+    assert "CVE-2026-10649" not in with_firewall
+    file = tmp_path / "open.yaml"
+    file.write_text(SMALLEST.read_text() + "  firewall: false\n")
+    without = statuses(file, of_engines=True)
+    assert (without["CVE-2026-66079"], without["GHSA-6vch-q96h-7gc3"]) == ("exposed", "unknown")
+
+
+def test_debian_12_has_no_list(capsys, osv):
+    file = SMALLEST.with_name("three-controllers-zed.yaml")
     assert run(["advisories", str(file), "--osv-url", osv.url]) == 0
-    assert ("security-tracker.debian.org" in capsys.readouterr().out, osv.queries) == (True, [])
+    assert ("OpenStack or the engines" in capsys.readouterr().out, osv.queries) == (True, [])
+
+
+def test_on_a_packaged_release_osv_adds_what_debian_has_not_fixed(tmp_path, capsys, osv):
+    file = written(tmp_path, "three-controllers", release="2025.1")
+    assert run(["advisories", str(file)]) == 0
+    assert "security-tracker.debian.org" in capsys.readouterr().out
+    assert run(["advisories", str(file), "--osv-url", osv.url, "--json"]) == 2
+    (added,) = (each for each in json.loads(capsys.readouterr().out)["advisories"] if each["source"] == "osv")
+    assert (added["id"], added["aliases"]) == ("DEBIAN-CVE-2099-2", ["CVE-2099-2"])
+    assert {query["package"]["ecosystem"] for query in osv.queries} == {"Debian:13"}
 
 
 def test_osv_adds_each_further_flaw_once(tmp_path, capsys, osv):
@@ -134,7 +187,7 @@ def test_osv_adds_each_further_flaw_once(tmp_path, capsys, osv):
     assert run(["advisories", str(file), "--osv-url", osv.url, "--json"]) == 1
     result = json.loads(capsys.readouterr().out)
     assert {entry["id"]: entry["effect"] for entry in result["advisories"] if entry["source"] == "osv"} == {
-        "GHSA-1": r"A \x1b[2J flaw", "PYSEC-2": "On the second page"}
+        "GHSA-1": r"A \x1b[2J flaw", "PYSEC-2": "On the second page", "DEBIAN-CVE-2099-2": "A flaw"}
     asked = {query["package"]["name"]: query["version"] for query in osv.queries}
     assert (asked["keystone"], "nova" in asked, result["osv_asked"]) == ("29.0.0", False, True)
 

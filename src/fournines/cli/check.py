@@ -132,17 +132,17 @@ def render(
 def advisories(
     file: MaybeFile = None,
     osv: Annotated[bool, typer.Option(
-        "--osv", help="Also send the names and versions of the cluster's wheels to OSV.")] = False,
+        "--osv", help="Also send the names and versions of the wheels and engines to OSV.")] = False,
     osv_url: Annotated[str, typer.Option(
         "--osv-url", metavar="URL", help=f"As --osv, with this server instead of {OSV_URL}.")] = "",
     as_json: Json = False,
 ) -> int:
-    """List the known security advisories of the wheels and of Ceph, and whether the cluster is exposed.
+    """List the known security advisories of wheels, Ceph and engines, and whether the cluster is exposed.
 
     It evaluates the cluster file with its pins, and not what the nodes run. The list is as old as this
     version of Fournines; `--osv` adds what the OSV database has today. Exit code 1 if the cluster is exposed,
-    else 2 if a status is unknown or OSV could not be asked. The other engines get their fixes from Debian,
-    and `fournines verify` warns of those that are pending.
+    else 2 if a status is unknown or OSV could not be asked. Of the engines, it lists what Debian 13 has not
+    fixed; `fournines verify` warns of Debian's pending fixes.
 
     Examples: `fournines advisories cluster.yaml` · `fournines advisories --osv --json`
     """
@@ -153,7 +153,7 @@ def advisories(
     if osv_url and not re.fullmatch(URL_PATTERN, osv_url, re.ASCII):
         raise FourninesError("--osv-url is not a URL without a login", hint=f"write one such as {OSV_URL}")
     opened, url = open_cluster(file), osv_url or (OSV_URL if osv else "")
-    if url and opened.cluster.platform.release.environment:
+    if url and assessing.osv_covers(opened.cluster):
         print(f"note: asking {url}", file=sys.stderr)
     result = assessing.advisories(opened, osv_url=url)
     if as_json:
@@ -204,9 +204,11 @@ def _show_advisories(result: Advisories) -> None:
     from fournines.operations.checking.exposure import Status
 
     if not result.is_locked:
-        print(f"release {result.release} comes from Debian's packages, so Fournines has no list for it. "
-              "See https://security-tracker.debian.org; fournines upgrade installs the fixes")
-        if not result.advisories:
+        unlisted = "OpenStack" if result.covers_engines else "OpenStack or the engines"
+        print(f"release {result.release} comes from Debian's packages, so Fournines has no list for "
+              f"{unlisted}. See https://security-tracker.debian.org; "
+              "fournines upgrade installs the fixes")
+        if not result.advisories and not result.covers_engines:
             return
     styles = {Status.EXPOSED: BAD, Status.UNKNOWN: DOUBTFUL, Status.PROTECTED: GOOD, Status.UNUSED: QUIET}
     table = Table.grid(padding=(0, 2))
@@ -216,7 +218,8 @@ def _show_advisories(result: Advisories) -> None:
                       line((", ".join((advisory.id, *advisory.aliases)), STRONG),
                            f" in {advisory.package} {advisory.version}"))
         table.add_row("", line(advisory.effect))
-        for label, text in (("here", advisory.reason), ("hint", advisory.remedy)):
+        for label, text in (("here", advisory.reason), ("hint", advisory.remedy),
+                            ("from", advisory.reference)):
             if text:
                 table.add_row("", line((f"{label}: ", QUIET), text))
     screen().print(table)

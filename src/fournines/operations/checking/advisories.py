@@ -1,18 +1,25 @@
-"""The advisories that concern a cluster's wheels and Ceph. It reads the cluster file, and reaches no node."""
+"""The advisories that concern a cluster's wheels, Ceph and engines. It reaches no node."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from fournines.distros import PLATFORMS
-from fournines.distros.advisories import Advisory, known
-from fournines.distros.environment import Wheel
+from fournines.distros import PLATFORMS, ceph
+from fournines.distros.advisories import (
+    CEPH,
+    COMPARED_DISTRO,
+    OSV_ECOSYSTEM,
+    Advisory,
+    Engine,
+    dismissed,
+    engines,
+    known,
+)
 from fournines.engine.environment import install
 from fournines.errors import FourninesError
-from fournines.operations.checking import ceph_exposure
-from fournines.operations.checking.exposure import CONDITIONS, Exposure, Status
+from fournines.operations.checking.exposure import Exposure, Status, by_ceph_version, by_settings
 
 if TYPE_CHECKING:
     from fournines.cluster.topology import Cluster
@@ -28,7 +35,7 @@ class Assessment:
     aliases: tuple[str, ...]
     package: str
     version: str
-    """That of the lock, or of the cluster's pin."""
+    """That of the lock, of the cluster's pin, or of Debian's package at the last comparison."""
     effect: str
     status: Status
     reason: str = ""
@@ -37,6 +44,7 @@ class Assessment:
     fixed: tuple[str, ...] = ()
     source: str = "release"
     """``release`` or ``osv``."""
+    reference: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,10 +53,12 @@ class Advisories:
 
     release: str
     is_locked: bool
-    """If not, the distribution's packages bring the fixes, and only Ceph's are listed."""
+    """If not, the distribution's packages bring the fixes, and OpenStack's are not listed."""
     advisories: tuple[Assessment, ...] = ()
     osv_asked: bool = False
     osv_error: str = ""
+    covers_engines: bool = False
+    """Whether Fournines has a list for the engines of the cluster's distribution."""
 
     def having(self, status: Status) -> list[Assessment]:
         """Those with that status."""
@@ -56,36 +66,45 @@ class Advisories:
 
 
 def advisories(opened: Opened, *, osv_url: str = "") -> Advisories:
-    """The release's known advisories, without those that the lock or a pin has fixed, and Ceph's.
+    """The known advisories of the wheels, of Ceph and of the engines, without those that are fixed.
 
-    With ``osv_url``, also those that this OSV server has for the cluster's wheels."""
-    cluster = opened.cluster
-    if cluster.platform.release.environment is None:
-        return Advisories(cluster.release, False, _by_urgency(_of_ceph(cluster)))
-    blueprint = opened.blueprint_with_placeholders()
-    assessments, osv_error = [*_of_release(cluster, blueprint), *_of_ceph(cluster)], ""
-    if osv_url:
+    With ``osv_url``, also those that this OSV server has for the cluster's wheels and engines."""
+    cluster, blueprint = opened.cluster, opened.blueprint_with_placeholders()
+    assessments, osv_asked, osv_error = _recorded(cluster, blueprint), False, ""
+    if osv_url and osv_covers(cluster):
         try:
-            assessments += _of_osv(osv_url, install.wheels_of(blueprint.steps), assessments)
+            assessments += _of_osv(osv_url, cluster, blueprint, assessments)
+            osv_asked = True
         except FourninesError as problem:
             osv_error = problem.message
-    return Advisories(cluster.release, True, _by_urgency(assessments), bool(osv_url) and not osv_error,
-                      osv_error)
+    assessments.sort(key=lambda assessment: list(Status).index(assessment.status))
+    is_locked = cluster.platform.release.environment is not None
+    return Advisories(cluster.release, is_locked, tuple(assessments), osv_asked, osv_error,
+                      covers_engines=cluster.distro == COMPARED_DISTRO)
 
 
-def _by_urgency(assessments: Iterable[Assessment]) -> tuple[Assessment, ...]:
-    return tuple(sorted(assessments, key=lambda assessment: list(Status).index(assessment.status)))
+def osv_covers(cluster: Cluster) -> bool:
+    """Whether Fournines knows the version of anything that the cluster has."""
+    return cluster.distro == COMPARED_DISTRO or cluster.platform.release.environment is not None
 
 
 def mention(cluster: Cluster, blueprint: Blueprint) -> str:
     """One line about the advisories to which the cluster is exposed, or an empty string."""
-    exposed = [f"{assessment.id} ({assessment.package})"
-               for assessment in (*_of_release(cluster, blueprint), *_of_ceph(cluster))
+    exposed = [f"{assessment.id} ({assessment.package})" for assessment in _recorded(cluster, blueprint)
                if assessment.status is Status.EXPOSED]
     if not exposed:
         return ""
     return (f"on release {cluster.release}, this cluster is exposed to {', '.join(exposed)}; "
             "see fournines advisories")
+
+
+def _recorded(cluster: Cluster, blueprint: Blueprint) -> list[Assessment]:
+    return [*_of_release(cluster, blueprint), *_of_ceph(cluster, blueprint), *_of_engines(cluster, blueprint)]
+
+
+def _assessment(advisory: Advisory, package: str, version: str, exposure: Exposure) -> Assessment:
+    return Assessment(advisory.id, tuple(advisory.aliases), package, version, advisory.effect, *exposure,
+                      tuple(advisory.affected), tuple(advisory.fixed), reference=advisory.reference)
 
 
 def _of_release(cluster: Cluster, blueprint: Blueprint) -> Iterator[Assessment]:
@@ -104,26 +123,49 @@ def _of_release(cluster: Cluster, blueprint: Blueprint) -> Iterator[Assessment]:
             is_affected = None
         if wheel not in installed:
             exposure = Exposure(Status.UNUSED, f"no node has {wheel.name}")
-        elif advisory.condition:
-            exposure = CONDITIONS[advisory.condition](cluster, blueprint)
         else:
-            exposure = Exposure(Status.EXPOSED)
+            exposure = by_settings(cluster, blueprint, advisory)
         if exposure.status is Status.EXPOSED and is_affected is None:
             exposure = Exposure(Status.UNKNOWN, "Fournines does not know whether the pin has the fix",
                                 "look for the advisory in that wheel's changes")
         elif exposure.status is Status.EXPOSED and not exposure.remedy:
             exposure = exposure._replace(remedy=_remedy(cluster, advisory))
-        yield Assessment(advisory.id, tuple(advisory.aliases), wheel.name, wheel.version, advisory.effect,
-                         *exposure, tuple(advisory.affected), tuple(advisory.fixed))
+        yield _assessment(advisory, wheel.name, wheel.version, exposure)
 
 
-def _of_ceph(cluster: Cluster) -> Iterator[Assessment]:
-    for advisory in known() if "ceph" in cluster.layers else ():
-        if advisory.package == ceph_exposure.PACKAGE:
-            yield Assessment(advisory.id, tuple(advisory.aliases), advisory.package,
-                             ceph_exposure.version(cluster), advisory.effect,
-                             *ceph_exposure.exposure(cluster, advisory), tuple(advisory.affected),
-                             tuple(advisory.fixed))
+def _of_ceph(cluster: Cluster, blueprint: Blueprint) -> Iterator[Assessment]:
+    if "ceph" not in cluster.layers:
+        return
+    version = ceph.lock().version if cluster.has_own_ceph else "(external)"
+    for advisory in known():
+        if advisory.package == CEPH:
+            exposure = by_settings(cluster, blueprint, advisory)
+            if exposure.status is Status.EXPOSED:
+                exposure = by_ceph_version(cluster, advisory)
+            yield _assessment(advisory, CEPH, version, exposure)
+
+
+def _installed_engines(cluster: Cluster, blueprint: Blueprint) -> list[Engine]:
+    if cluster.distro != COMPARED_DISTRO:
+        return []
+    installed: set[str] = set().union(*blueprint.packages.values())
+    return [engine for engine in engines() if installed.intersection(engine.packages)]
+
+
+def _of_engines(cluster: Cluster, blueprint: Blueprint) -> Iterator[Assessment]:
+    installed = {engine.name: engine for engine in _installed_engines(cluster, blueprint)}
+    for advisory in known():
+        engine = installed.get(advisory.package)
+        if engine is None:
+            continue
+        is_affected = advisory.affects(engine.upstream_version)
+        if is_affected is False:
+            continue
+        exposure = by_settings(cluster, blueprint, advisory)
+        if exposure.status is Status.EXPOSED and is_affected is None:
+            exposure = Exposure(Status.UNKNOWN, "Fournines does not know whether this version has the flaw",
+                                exposure.remedy)
+        yield _assessment(advisory, engine.name, engine.version, exposure)
 
 
 def _remedy(cluster: Cluster, advisory: Advisory) -> str:
@@ -142,19 +184,29 @@ def _remedy(cluster: Cluster, advisory: Advisory) -> str:
     return remedy
 
 
-def _of_osv(url: str, wheels: Sequence[Wheel], listed: Sequence[Assessment]) -> list[Assessment]:
+def _of_osv(url: str, cluster: Cluster, blueprint: Blueprint,
+            listed: Sequence[Assessment]) -> list[Assessment]:
     """OSV has some flaws twice, under names that are aliases of each other."""
     from fournines.operations.checking import osv  # imported late: httpx loads slowly
 
+    packages = [osv.Package(osv.PYPI, wheel.name, wheel.version)
+                for wheel in install.wheels_of(blueprint.steps)]
     seen = {(assessment.package, name) for assessment in listed
             for name in (assessment.id, *assessment.aliases)}
+    for engine in _installed_engines(cluster, blueprint):
+        packages.append(osv.Package(OSV_ECOSYSTEM, engine.name, engine.version))
+        seen |= {(engine.name, name) for name in dismissed(engine.name)}
     assessments = []
-    for wheel, name, aliases, summary in osv.vulnerabilities(url, wheels):
-        names = {(wheel.name, alias) for alias in (name, *aliases)}
+    for package, name, aliases, summary, has_fix in osv.vulnerabilities(url, packages):
+        is_wheel = package.ecosystem == osv.PYPI
+        if has_fix and not is_wheel:   # verify warns of it, and upgrade installs it
+            continue
+        names = {(package.name, alias) for alias in (name, *aliases)}
         if seen.isdisjoint(names):
+            reason = ("OSV lists it for this version, which a node has" if is_wheel
+                      else "OSV lists it for Debian 13, without a fix")
             assessments.append(Assessment(
-                name, aliases, wheel.name, wheel.version, summary, Status.UNKNOWN,
-                "OSV lists it for this version, which a node has",
+                name, aliases, package.name, package.version, summary, Status.UNKNOWN, reason,
                 f"read https://osv.dev/vulnerability/{name}", source="osv"))
         seen |= names
     return assessments

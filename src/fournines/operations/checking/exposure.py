@@ -6,17 +6,25 @@ from collections.abc import Callable, Iterator, Mapping
 from enum import StrEnum
 from typing import TYPE_CHECKING, NamedTuple
 
+from fournines.distros import ceph
 from fournines.layers.common.config import Options, options_in
 from fournines.layers.openstack.services import aodh, glance, horizon
 
 if TYPE_CHECKING:
     from fournines.blueprint.files import NodeFile
     from fournines.cluster.topology import Cluster
+    from fournines.distros.advisories import Advisory
     from fournines.engine.compile import Blueprint
 
 _RABBIT = "oslo_messaging_rabbit"
 _VERIFY = "ssl_enforce_hostname_verification"
 _ALWAYS_VERIFIES_SINCE = (18, 3)
+_NO_FIX = "Debian 13 had no fixed package when this Fournines was made"
+_UPGRADE = "fournines upgrade installs one once it exists"
+CEPH_TICKETS = "ceph-tickets"
+_CEPH_CLIENTS = (". Daemons and service tickets use aes256k. Clients keep keys of the type aes, because "
+                 "Debian 13's libraries know no other. Upstream says that the most serious aspects are "
+                 "resolved without updating them")
 
 
 class Status(StrEnum):
@@ -117,7 +125,66 @@ def _rc_template(cluster: Cluster, blueprint: Blueprint) -> Exposure:
     return Exposure(Status.EXPOSED)
 
 
+def _ovn_dhcpv6(cluster: Cluster, blueprint: Blueprint) -> Exposure:
+    return Exposure(Status.EXPOSED, "any project can create an IPv6 subnet with DHCP",
+                    f"there is no remedy. {_NO_FIX}; {_UPGRADE}. Upstream's only mitigation is that no port "
+                    "has DHCPv6")
+
+
+def _ovn_icmp(cluster: Cluster, blueprint: Blueprint) -> Exposure:
+    return Exposure(Status.EXPOSED, "tenants' routers send ICMP errors, such as for path MTU discovery",
+                    f"there is no remedy. {_NO_FIX}; {_UPGRADE}. Upstream's only mitigation turns off path "
+                    "MTU discovery, which it advises against")
+
+
+def _qemu(cluster: Cluster, blueprint: Blueprint) -> Exposure:
+    return Exposure(Status.UNKNOWN, "Debian has fixed it in a later QEMU. Fournines does not know whether "
+                    "this one has the flaw", "see https://security-tracker.debian.org")
+
+
+def _behind_firewall(cluster: Cluster, clients: str) -> Exposure:
+    if "firewall" in cluster.layers:
+        return Exposure(Status.PROTECTED, f"the firewall admits only {clients} and backend_clients")
+    return Exposure(Status.EXPOSED, "any host that reaches the management network can connect",
+                    "turn on the layer firewall")
+
+
+def _broker_port(cluster: Cluster, blueprint: Blueprint) -> Exposure:
+    return _behind_firewall(cluster, "controllers, computes")
+
+
+def _etcd_port(cluster: Cluster, blueprint: Blueprint) -> Exposure:
+    return _behind_firewall(cluster, "controllers")
+
+
 CONDITIONS: Mapping[str, Callable[[Cluster, Blueprint], Exposure]] = {
     "broker-tls": _broker_tls, "broker-name": _broker_name, "image-download": _image_download,
-    "image-tasks": _image_tasks, "alarm-filter": _alarm_filter, "rc-template": _rc_template}
-"""By ``Advisory.condition``. Each is asked only if the cluster has an affected version."""
+    "image-tasks": _image_tasks, "alarm-filter": _alarm_filter, "rc-template": _rc_template,
+    "ovn-dhcpv6": _ovn_dhcpv6, "ovn-icmp": _ovn_icmp, "qemu": _qemu, "broker-port": _broker_port,
+    "etcd-port": _etcd_port}
+"""By ``Advisory.condition``."""
+
+
+def by_settings(cluster: Cluster, blueprint: Blueprint, advisory: Advisory) -> Exposure:
+    """The exposure of a cluster that has an affected version."""
+    if advisory.unused:
+        return Exposure(Status.UNUSED, advisory.unused)
+    if advisory.protected:
+        return Exposure(Status.PROTECTED, advisory.protected)
+    if advisory.condition in ("", CEPH_TICKETS):
+        return Exposure(Status.EXPOSED)
+    return CONDITIONS[advisory.condition](cluster, blueprint)
+
+
+def by_ceph_version(cluster: Cluster, advisory: Advisory) -> Exposure:
+    """One that the lock has fixed counts too, because a deployed cluster needs ``upgrade`` for that."""
+    is_tickets = advisory.condition == CEPH_TICKETS
+    if not cluster.has_own_ceph:
+        return Exposure(Status.UNKNOWN, "Fournines does not know the release of an external Ceph",
+                        f"`ceph versions` must show {' or '.join(advisory.fixed)}"
+                        + (", and `ceph mon dump` the service cipher aes256k" if is_tickets else ""))
+    if advisory.affects(ceph.lock().version) is not False:
+        return Exposure(Status.EXPOSED, remedy="update Fournines once its lock has the fix")
+    return Exposure(Status.PROTECTED, f"this release has the fix{_CEPH_CLIENTS if is_tickets else ''}",
+                    "a cluster that was built with Debian 13's Ceph is exposed until fournines upgrade has "
+                    "moved it; fournines verify warns of that")
