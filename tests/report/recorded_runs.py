@@ -11,9 +11,9 @@ from fournines.cluster.timers import derive
 from fournines.drills.analysis.observed import Observed
 from fournines.drills.faults.effects import Observation
 from fournines.drills.model.operation import Outcome
-from fournines.drills.model.redundancy import Redundancy
 from fournines.drills.model.schedule import Injection, Window
 from fournines.drills.model.settings import AMQP, SQL_NEW, SQL_STANDING
+from fournines.drills.model.verdict import Redundancy
 from fournines.drills.observe.host_cpu import Reading
 from fournines.drills.observe.leftovers import Traces
 from fournines.drills.observe.pacemaker_log import TakeoverStep

@@ -10,9 +10,8 @@ import pytest
 from fournines.drills.analysis.expectation import FORMS, Seen, parse
 from fournines.drills.analysis.result import Row
 from fournines.drills.checkers.owners import Sample
-from fournines.drills.model.redundancy import Redundancy
 from fournines.drills.model.schedule import Timeline
-from fournines.drills.model.verdict import Verdict
+from fournines.drills.model.verdict import Redundancy, Verdict
 from fournines.errors import DrillError
 
 TIMELINE = Timeline(0.0, 10.0, 30.0, 60.0)

@@ -11,10 +11,11 @@ import pytest
 from fournines.drills.analysis.observed import Observed, observed_from_data
 from fournines.drills.checkers.bank import BankState
 from fournines.drills.faults.effects import Observation
-from fournines.drills.model.redundancy import Redundancy
+from fournines.drills.model.verdict import Redundancy
 from fournines.drills.observe.host_cpu import Reading
 from fournines.drills.observe.leftovers import Traces, left_as_found
 from fournines.drills.observe.pacemaker_log import TakeoverStep
+from fournines.drills.store.old_keys import with_current_keys
 
 NODES = ("ctl1", "ctl2", "ctl3")
 CLEAN = Traces({"/etc/hosts": "0", "/etc/gone": None}, trouble=("x dumped core",))
@@ -37,7 +38,8 @@ def test_all_of_it_is_read_back() -> None:
 def test_an_old_run_has_one_target() -> None:
     data = json.loads(json.dumps(OBSERVED.as_data()))
     del data["targets"]
-    assert observed_from_data({**data, "target": "ctl2"}).targets == ("ctl2",)
+    converted = with_current_keys("observed.json", {**data, "target": "ctl2"})
+    assert observed_from_data(converted).targets == ("ctl2",)
 
 
 def test_an_old_run_has_no_cpu_readings() -> None:
@@ -71,5 +73,5 @@ def test_an_unreachable_node_is_not_recorded_as_unchanged() -> None:
 def test_an_invalid_balance_is_refused() -> None:
     data = json.loads(json.dumps(OBSERVED.as_data()))
     data["bank"] = [{"nodes": ["ctl1"], "has": {"balances": ["much"], "ledger": []}}]
-    with pytest.raises(TypeError, match="'much' is not a balance"):
+    with pytest.raises(ValueError, match=r"balances.\d is 'much'"):
         observed_from_data(data)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import math
 
 import pytest
@@ -15,11 +14,11 @@ from fournines.drills.analysis.predicted_gap import (
     agreement,
     gap_of_chain,
     if_possible,
-    predicted_from_data,
     too_slow,
 )
 from fournines.drills.analysis.result import Row
 from fournines.drills.model.settings import SQL_NEW
+from fournines.drills.model.stored import dump, parse
 from fournines.drills.model.verdict import Verdict
 from fournines.findings import Severity
 
@@ -87,6 +86,6 @@ def test_each_bound_lists_its_terms() -> None:
     chain = Chain("loss", "API request", "api", (sure, unsure))
     found = gap_of_chain(chain, lower_holds=True)
     assert found == PredictedGap(0.5, 4.0, "loss: API request", "moves (500 ms)", "asks again (4 s)")
-    assert predicted_from_data(json.loads(json.dumps(found.as_data()))) == found
+    assert parse(PredictedGap, dump(found)) == found
     assert gap_of_chain(chain, lower_holds=False) == PredictedGap(0.0, 4.0, "loss: API request", "",
                                                                   "asks again (4 s)")

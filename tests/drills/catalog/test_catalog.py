@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-import json
-from dataclasses import replace
+from dataclasses import asdict, replace
 from pathlib import Path
 
 import pytest
@@ -16,10 +15,11 @@ from fournines.cluster.topology import Cluster
 from fournines.drills.analysis.prediction import predicted
 from fournines.drills.catalog import DRILLS, FAMILIES
 from fournines.drills.faults import node_requests
-from fournines.drills.faults.injection import Intervention, from_data, injection, undoing
+from fournines.drills.faults.injection import Intervention, injection, undoing
 from fournines.drills.faults.kinds import unreach_fencing, wrong_fencing_password
 from fournines.drills.model.drill import SILENCING, Act, Drill, Effect, Target
 from fournines.drills.model.settings import AMQP, KEYSTONE, SQL_NEW, SQL_STANDING, TCP
+from fournines.drills.model.stored import parse
 from fournines.drills.observe.roles import SINGLETONS
 from fournines.drills.run import actions
 from fournines.drills.run.preflight import why_not_of
@@ -74,7 +74,7 @@ def test_every_fault_has_an_undo_and_a_capability(drill: Drill) -> None:
 @every
 def test_an_undo_survives_serialization(drill: Drill) -> None:
     for _, undo in injections(drill):
-        assert from_data(json.loads(json.dumps(undo.as_data()))) == undo
+        assert parse(Intervention, asdict(undo)) == undo
 
 
 @every
@@ -247,8 +247,8 @@ def test_a_missing_network_is_refused() -> None:
 @pytest.mark.parametrize("data", [{"act": "explode", "target": "ctl1"}, {"target": "ctl1"},
                                   {"act": "heal", "target": "ctl1", "networks": 5}])
 def test_an_invalid_undo_is_refused(data: dict[str, object]) -> None:
-    with pytest.raises((ValueError, KeyError, TypeError)):
-        from_data(data)
+    with pytest.raises(ValueError, match="act"):
+        parse(Intervention, data)
 
 
 def test_every_unit_and_role_of_the_cloud_has_a_drill() -> None:

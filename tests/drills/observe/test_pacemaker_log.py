@@ -8,6 +8,7 @@ import re
 import pytest
 
 from fournines.blueprint.requests import Failed
+from fournines.drills.model.stored import dump, parse
 from fournines.drills.observe.pacemaker_log import (
     ACTIONS,
     STEPS,
@@ -17,7 +18,6 @@ from fournines.drills.observe.pacemaker_log import (
     breakdown,
     entries,
     question,
-    step_from_data,
 )
 from fournines.drills.observe.sampling import Offset
 
@@ -90,7 +90,7 @@ def test_only_steps_are_read_and_truncation_is_tolerated() -> None:
 
 def test_a_step_survives_serialization() -> None:
     step = TakeoverStep("mount mysql", "node2", 22.1, 24.0)
-    assert step_from_data(json.loads(json.dumps(step.as_data()))) == step
+    assert parse(TakeoverStep, dump(step)) == step
 
 
 def test_actions_are_local_and_failed_ones_never_end() -> None:

@@ -10,9 +10,10 @@ from pathlib import Path
 import pytest
 
 from fournines.blueprint.snapshot import Snapshot
-from fournines.drills.model.redundancy import Redundancy, redundancy_from_data
 from fournines.drills.model.schedule import Timeline
 from fournines.drills.model.settings import ClientSettings
+from fournines.drills.model.stored import dump, parse
+from fournines.drills.model.verdict import Redundancy
 from fournines.drills.observe.environment import Environment, Health
 from fournines.drills.observe.liveness import Work
 from fournines.drills.run import convergence
@@ -108,9 +109,9 @@ def test_redundancy_counts_from_the_fault() -> None:
     never = Convergence("not within 30 s", missing_s=60.0, healthy_s=None, last="x").redundancy(TIMELINE)
     assert (never.lower_s, never.upper_s) == (50.0, math.inf)
     for each in (found, never):
-        assert redundancy_from_data(json.loads(json.dumps(each.as_data(), allow_nan=False))) == each
-    with pytest.raises(TypeError):
-        redundancy_from_data({**found.as_data(), "upper_s": "soon"})
+        assert parse(Redundancy, json.loads(json.dumps(dump(each), allow_nan=False))) == each
+    with pytest.raises(ValueError, match="upper_s is 'soon'"):
+        parse(Redundancy, {**dump(found), "upper_s": "soon"})
     assert replace(found, lower_s=0.0) != found
 
 

@@ -313,7 +313,7 @@ def test_an_unknown_fault_cannot_be_evaluated(tmp_path: Path) -> None:
     folder, _ = recorded_today(tmp_path)
     put_into(folder, SPEC,
              lambda spec: spec["drill"]["fault"].update(inject="unplug"))   # type: ignore[index]
-    with pytest.raises(DrillError, match="'unplug' is not a valid Act"):
+    with pytest.raises(DrillError, match="inject is 'unplug'"):
         reevaluate(folder)
 
 

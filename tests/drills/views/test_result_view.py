@@ -15,10 +15,9 @@ from rich.console import Console
 from fournines.drills.analysis.narration import happened
 from fournines.drills.analysis.result import Result, Row, result_from_data
 from fournines.drills.catalog import DRILLS
-from fournines.drills.model.redundancy import Redundancy
 from fournines.drills.model.schedule import Window
 from fournines.drills.model.settings import SQL_STANDING, TCP
-from fournines.drills.model.verdict import Verdict, merge
+from fournines.drills.model.verdict import Redundancy, Verdict, merge
 from fournines.drills.run.series import Attempt, Series
 from fournines.drills.store.reader import read_result, read_run
 from fournines.drills.store.reevaluate import reevaluate

@@ -7,7 +7,7 @@ from itertools import pairwise
 import pytest
 
 from fournines.drills.checkers.gaps import good
-from fournines.drills.model.redundancy import Redundancy
+from fournines.drills.model.verdict import Redundancy
 from fournines.drills.store.reader import Recorded
 from fournines.drills.views.run_view import run_view
 from fournines.drills.views.timeline_chart import HEIGHT, TOP, Axis, Chart, chart

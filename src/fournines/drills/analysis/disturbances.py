@@ -8,9 +8,9 @@ from fournines.drills.analysis.evidence import Evidence
 from fournines.drills.checkers.gaps import gaps
 from fournines.drills.checkers.jobs import Disturbance
 from fournines.drills.model.outside import Mark
-from fournines.drills.model.redundancy import Redundancy
 from fournines.drills.model.schedule import Injection
 from fournines.drills.model.settings import in_time_s
+from fournines.drills.model.verdict import Redundancy
 
 
 def of_faults(evidence: Evidence, injections: Sequence[Injection], recover_within_s: float,

@@ -21,7 +21,7 @@ from fournines.drills.checkers.fencing import fenced_first
 from fournines.drills.checkers.gaps import PathMeasure, measure, recovered_by_itself, recovered_within
 from fournines.drills.checkers.images import count_uploads, images_kept
 from fournines.drills.checkers.instances import moved_after_fencing, runs_once
-from fournines.drills.checkers.majorities import APART_S, View, one_majority
+from fournines.drills.checkers.majorities import APART_S, DATABASE, View, one_majority
 from fournines.drills.checkers.owners import SILENCE_S, one_answers, one_owner, was_held
 from fournines.drills.checkers.register import register
 from fournines.drills.checkers.stalled import no_stalled_connection
@@ -30,7 +30,6 @@ from fournines.drills.checkers.writers import MOST_CHANGES, one_writer
 from fournines.drills.checkers.writes import Writes, compare, kept
 from fournines.drills.faults.effects import Observation
 from fournines.drills.model.drill import Act
-from fournines.drills.model.groups import DATABASE
 from fournines.drills.model.operation import OTHER_BYTES, Operation, Outcome
 from fournines.drills.model.schedule import Window
 from fournines.drills.model.settings import (

@@ -20,9 +20,8 @@ from dataclasses import dataclass, field, replace
 from fournines.cluster.notation import Wrong, parse_duration
 from fournines.drills.analysis.result import Row
 from fournines.drills.checkers.owners import SILENCE_S, Sample, clashes, holdings
-from fournines.drills.model.redundancy import Redundancy
 from fournines.drills.model.schedule import Timeline
-from fournines.drills.model.verdict import Verdict
+from fournines.drills.model.verdict import Redundancy, Verdict
 from fournines.errors import DrillError
 
 STEP_S = 0.1

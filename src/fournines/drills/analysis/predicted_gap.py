@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import asdict, dataclass, replace
+from dataclasses import dataclass, replace
 from enum import StrEnum
 
 from fournines.cluster.timers import Chain
 from fournines.cluster.timers.chain import Term
 from fournines.cluster.timers.timer import shown
 from fournines.drills.analysis.result import Row
-from fournines.drills.model.json_fields import Data, number
 from fournines.drills.model.verdict import Verdict
 from fournines.findings import Finding, Severity
 
@@ -39,16 +38,6 @@ class PredictedGap:
     """The terms of the lower bound, in words."""
     longest: str
     """The terms of the upper bound, in words."""
-
-    def as_data(self) -> dict[str, object]:
-        """Plain data for ``spec.json``."""
-        return asdict(self)
-
-
-def predicted_from_data(data: Data) -> PredictedGap:
-    """The inverse of ``as_data``. Raises KeyError or TypeError for other data."""
-    return PredictedGap(number(data, "lower_s"), number(data, "upper_s"), str(data["chain"]),
-                        str(data["shortest"]), str(data["longest"]))
 
 
 def gap_of_chain(chain: Chain, *, lower_holds: bool) -> PredictedGap:

@@ -34,7 +34,7 @@ class Action:
         return f"{self.verb} of {self.resource}"
 
 
-Actions = Mapping[str, Sequence[Action]]
+Actions = Mapping[str, tuple[Action, ...]]
 """The actions of each node whose journal could be read, in order."""
 
 

@@ -6,9 +6,9 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import combinations
 
-from fournines.drills.model.groups import BROKERS, COROSYNC, DATABASE
 from fournines.drills.model.verdict import Verdict
 
+DATABASE, BROKERS, COROSYNC = "database", "brokers", "corosync"   # node_sampler.py has a copy
 QUESTIONS = {DATABASE: "the database is never in two primary components",
              BROKERS: "the brokers never have two majorities",
              COROSYNC: "Corosync never has two partitions with quorum"}

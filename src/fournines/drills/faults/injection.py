@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Mapping
-from dataclasses import asdict, dataclass, replace
+from dataclasses import dataclass, replace
 from ipaddress import IPv4Address
 
 from fournines.cluster.topology import Cluster
@@ -62,32 +61,6 @@ class Intervention:
             which = "from" if self.direction is Direction.HEARD else "to and from"
             return (f"(packets {which} {', '.join(self.peers)})",)
         return (" and ".join(self.networks),) if self.networks else ()
-
-    def as_data(self) -> dict[str, object]:
-        """Plain data for ``undo.json``."""
-        return asdict(self)
-
-
-def from_data(data: Mapping[str, object]) -> Intervention:
-    """The inverse of ``as_data``. Raises ValueError, KeyError or TypeError for other data."""
-    direction = data.get("direction")
-    return Intervention(Act(str(data["act"])), str(data["target"]), str(data.get("unit", "")),
-                        _texts(data.get("networks", ())), _texts(data.get("peers", ())),
-                        None if direction is None else Direction(str(direction)), str(data.get("timer", "")),
-                        _integer(data.get("amount", 0)), str(data.get("setting", "")),
-                        _texts(data.get("addresses", ())), str(data.get("program", "")))
-
-
-def _integer(value: object) -> int:
-    if not isinstance(value, int):
-        raise TypeError(f"{value!r} is not an integer")
-    return value
-
-
-def _texts(value: object) -> tuple[str, ...]:
-    if not isinstance(value, list | tuple):
-        raise TypeError(f"{value!r} is not a list")
-    return tuple(map(str, value))
 
 
 def injection(fault: Fault, cluster: Cluster, target: str) -> Intervention:

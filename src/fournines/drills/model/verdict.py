@@ -1,11 +1,30 @@
-"""Verdicts: true, false or unknown, with their evidence."""
+"""Verdicts: true, false or unknown, with their evidence. Also the time to full redundancy."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import asdict, dataclass
+from dataclasses import dataclass
+from typing import Annotated, TypeAlias
 
-from fournines.drills.model.json_fields import Data, items
+from pydantic import PlainSerializer, PlainValidator
+
+from fournines.drills.model.stored import Bound, dump
+
+
+def word(truth: bool | None) -> str:
+    """The verdict as it is written in JSON."""
+    return "unknown" if truth is None else "true" if truth else "false"
+
+
+def _truth_of(written: object) -> bool | None:
+    """The inverse of ``word``. Raises ValueError for anything else, which must not pass for unknown."""
+    for truth in (True, False, None):
+        if written == word(truth):
+            return truth
+    raise ValueError("it is neither true, false nor unknown")
+
+
+Truth: TypeAlias = Annotated[bool | None, PlainValidator(_truth_of), PlainSerializer(word)]
 
 
 @dataclass(frozen=True, slots=True)
@@ -14,7 +33,7 @@ class Verdict:
 
     question: str
     """The statement that was checked."""
-    truth: bool | None
+    truth: Truth
     """None if it is unknown."""
     because: str
     """The reason."""
@@ -23,33 +42,30 @@ class Verdict:
     """Whether it counts for the result of the return, and not for that of the fault."""
 
     def as_data(self) -> dict[str, object]:
-        """Plain data for ``verdict.json``."""
-        return {**asdict(self), "truth": word(self.truth)}
+        """Plain data for ``--json``."""
+        return dump(self)
 
 
-def word(truth: bool | None) -> str:
-    """The verdict as it is written in JSON."""
-    return "unknown" if truth is None else "true" if truth else "false"
+@dataclass(frozen=True, slots=True)
+class Redundancy:
+    """Bounds of the time from the fault to full redundancy."""
 
-
-def truth_of(written: object) -> bool | None:
-    """The inverse of ``word``. Raises ValueError for anything else, which must not pass for unknown."""
-    for truth in (True, False, None):
-        if written == word(truth):
-            return truth
-    raise ValueError(f"{written!r} is neither true, false nor unknown")
-
-
-def from_data(data: Data) -> Verdict:
-    """The inverse of ``as_data``. Raises KeyError, TypeError or ValueError for other data."""
-    return Verdict(str(data["question"]), truth_of(data["truth"]), str(data["because"]),
-                   tuple(map(str, items(data, "evidence"))), data.get("on_return") is True)
+    lower_s: Bound
+    """When a check last failed. 0 if none did."""
+    upper_s: Bound
+    """When all checks passed. Infinite if they never did."""
+    after_undo_s: Bound
+    """The upper bound, counted from the undo."""
+    last: str = ""
+    """The check that failed longest."""
 
 
 def worst(truths: Iterable[bool | None]) -> bool | None:
     """False before unknown before true."""
     given = set(truths)
-    return False if False in given else None if None in given else True
+    if False in given:
+        return False
+    return None if None in given else True
 
 
 def merge(question: str, verdicts: Iterable[Verdict]) -> Verdict:

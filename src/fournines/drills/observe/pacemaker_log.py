@@ -9,11 +9,10 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from dataclasses import asdict, dataclass
+from dataclasses import dataclass
 
 from fournines.blueprint.requests import Failed, Reply, Run
 from fournines.drills.checkers.actions import Action
-from fournines.drills.model.json_fields import Data, number
 from fournines.drills.observe.sampling import Offset
 
 FENCING = "fencing"   # the step that ends when the fence device confirms
@@ -49,16 +48,6 @@ class TakeoverStep:
     node: str
     began_s: float
     ended_s: float
-
-    def as_data(self) -> dict[str, object]:
-        """Plain data for ``verdict.json``."""
-        return asdict(self)
-
-
-def step_from_data(data: Data) -> TakeoverStep:
-    """The inverse of ``as_data``. Raises KeyError or TypeError for other data."""
-    return TakeoverStep(str(data["what"]), str(data["node"]), number(data, "began_s"),
-                        number(data, "ended_s"))
 
 
 def question(since_s: float, about: str = STEPS) -> Run:

@@ -6,8 +6,8 @@ from collections.abc import Mapping
 
 from fournines.blueprint.requests import HttpGet
 from fournines.cluster.topology import Cluster
+from fournines.drills.checkers.majorities import BROKERS, COROSYNC, DATABASE
 from fournines.drills.clients.endpoints import is_one
-from fournines.drills.model.groups import BROKERS, COROSYNC, DATABASE
 from fournines.engine.compile import Blueprint
 from fournines.layers.mariadb.health import STATE
 from fournines.layers.rabbitmq.artifacts import query_address

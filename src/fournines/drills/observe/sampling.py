@@ -12,10 +12,9 @@ from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
 
 from fournines.blueprint import scripts
-from fournines.drills.checkers.majorities import View
+from fournines.drills.checkers.majorities import DATABASE, View
 from fournines.drills.checkers.owners import Sample
 from fournines.drills.clients.history import HistoryWriter
-from fournines.drills.model.groups import DATABASE
 from fournines.drills.observe.quorum_groups import Majorities
 from fournines.errors import Unreachable
 from fournines.on_node.drills.node_sampler import READY

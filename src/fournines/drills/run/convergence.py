@@ -14,9 +14,9 @@ from dataclasses import dataclass, replace
 
 from fournines.blueprint.contribution import Invariant
 from fournines.drills.model.drill import Target
-from fournines.drills.model.redundancy import Redundancy
 from fournines.drills.model.schedule import Timeline
 from fournines.drills.model.settings import ClientSettings
+from fournines.drills.model.verdict import Redundancy
 from fournines.drills.observe.environment import Environment, Health
 from fournines.drills.observe.liveness import Work, unheard_of, unresponsive, without_removed_computes
 from fournines.drills.run.preflight import Progress, wait_until_healthy

@@ -16,13 +16,13 @@ from fournines.drills.analysis.prediction import predicted
 from fournines.drills.analysis.result import Result
 from fournines.drills.checkers.bank import BankState
 from fournines.drills.checkers.instances import Sighting
+from fournines.drills.checkers.majorities import DATABASE
 from fournines.drills.clients.endpoints import has_many_services, is_one
 from fournines.drills.clients.history import HistoryWriter
 from fournines.drills.clients.process import ClientProcess
 from fournines.drills.faults.effects import Observation
 from fournines.drills.model.drill import SILENCING, Capability, Drill, Fault, Target
 from fournines.drills.model.extent import Extent
-from fournines.drills.model.groups import DATABASE
 from fournines.drills.model.schedule import Window
 from fournines.drills.model.settings import SERVER, TRANSFER
 from fournines.drills.observe import instance_hosts

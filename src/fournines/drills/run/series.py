@@ -2,21 +2,18 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from fournines.bounded import read_limited
 from fournines.drills.analysis.expectation import Expectation
 from fournines.drills.analysis.result import Result
 from fournines.drills.model.drill import Drill
-from fournines.drills.model.json_fields import Data, number, objects
-from fournines.drills.model.verdict import Verdict, merge, truth_of, word
+from fournines.drills.model.stored import Data, dump, parse
+from fournines.drills.model.verdict import Truth, Verdict, merge
 from fournines.drills.run.retarget import name_of, target_of
+from fournines.drills.store.reader import read_values
 from fournines.drills.store.writer import RunFolder
-from fournines.errors import DrillError
-from fournines.limits import STORED_BYTES
 
 SERIES = "series.json"
 
@@ -57,16 +54,10 @@ class Attempt:
     named: str
     seed: int
     target: str = ""
-    truth: bool | None = None
+    truth: Truth = None
     because: str = ""
     folder: str = ""
     """The name of its run folder. Empty if it has no verdict; ``because`` then says why."""
-
-    def as_data(self) -> dict[str, object]:
-        """Plain data for ``series.json``."""
-        return {"number": self.number, "drill": self.drill, "named": self.named, "seed": self.seed,
-                "target": self.target, "truth": word(self.truth), "because": self.because,
-                "folder": self.folder}
 
 
 @dataclass(frozen=True, slots=True)
@@ -105,9 +96,9 @@ class Series:
 
     def write(self) -> None:
         """Write ``series.json`` durably, so that completed runs survive a crash."""
-        RunFolder(self.folder).write(SERIES, {
-            "title": self.title, "asked": self.asked, "stopped": self.stopped,
-            "interrupted": self.interrupted, "attempts": [item.as_data() for item in self.attempts]})
+        data = dump(self)
+        del data["folder"]
+        RunFolder(self.folder).write(SERIES, data)
 
 
 def attempted(number: int, planned: Planned, result: Result) -> Attempt:
@@ -128,23 +119,10 @@ def is_series(path: Path) -> bool:
 
 def read_series(path: Path) -> Series:
     """Read ``series.json``. Raises ``DrillError``."""
-    try:
-        data = json.loads(read_limited(path / SERIES, STORED_BYTES))
-        return Series(str(data["title"]), path, int(number(data, "asked")),
-                      tuple(map(_attempt, objects(data, "attempts"))), str(data["stopped"]),
-                      data["interrupted"] is True)
-    except OSError as problem:
-        raise DrillError(f"{path / SERIES} cannot be read: {problem.strerror}",
-                         hint="name the folder of a series") from None
-    except (KeyError, ValueError, TypeError, RecursionError) as problem:
-        raise DrillError(f"{path / SERIES} cannot be used: {problem}",
-                         hint="name the folders of its runs") from None
+    def convert(data: Data) -> Series:
+        return parse(Series, {**data, "attempts": data["attempts"], "folder": str(path)})
 
-
-def _attempt(data: Data) -> Attempt:
-    return Attempt(int(number(data, "number")), str(data["drill"]), str(data["named"]),
-                   int(number(data, "seed")), str(data["target"]), truth_of(data["truth"]),
-                   str(data["because"]), str(data["folder"]))
+    return read_values(path / SERIES, convert, hint="name the folders of its runs")
 
 
 def times(drill: Drill, count: int, seed: int, named: str = "",

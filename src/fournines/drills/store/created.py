@@ -9,10 +9,11 @@ import fcntl
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 
 from fournines.drills.model.jobs import TAG_PREFIX
-from fournines.drills.model.json_fields import Data, items
+from fournines.drills.model.stored import parse
 from fournines.drills.store.reader import read_values
 from fournines.drills.store.writer import RunFolder
 
@@ -30,6 +31,10 @@ class Created:
     project_id: str
     tag: str
     service_types: tuple[str, ...]
+
+    def __post_init__(self) -> None:
+        if not self.tag.startswith(f"{TAG_PREFIX}-"):   # drill cleanup deletes what has it
+            raise ValueError(f"its tag does not begin with {TAG_PREFIX}-")
 
 
 @contextmanager
@@ -53,12 +58,5 @@ def is_running(record: Path) -> bool:
 
 def records(runs: Path) -> dict[Path, Created]:
     """The records below ``runs``, by file. Raises ``DrillError`` for an invalid one."""
-    return {path: read_values(path, _from_data) for path in sorted(runs.glob(f"*/{CREATED}"))}
-
-
-def _from_data(data: Data) -> Created:
-    cloud, region, auth_url, project_id, tag = (
-        str(data[key]) for key in ("cloud", "region", "auth_url", "project_id", "tag"))
-    if not tag.startswith(f"{TAG_PREFIX}-"):
-        raise ValueError(f"its tag does not begin with {TAG_PREFIX}-")
-    return Created(cloud, region, auth_url, project_id, tag, tuple(map(str, items(data, "service_types"))))
+    return {path: read_values(path, partial(parse, Created))
+            for path in sorted(runs.glob(f"*/{CREATED}"))}

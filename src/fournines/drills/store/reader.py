@@ -21,10 +21,10 @@ from fournines.drills.analysis.result import Result, result_from_data
 from fournines.drills.analysis.spec import Spec, spec_from_data
 from fournines.drills.checkers.owners import SILENCE_S, Sample
 from fournines.drills.clients import history
-from fournines.drills.model.json_fields import number, object_, objects
 from fournines.drills.model.operation import History
 from fournines.drills.model.outside import Mark
 from fournines.drills.model.schedule import Injection, Timeline
+from fournines.drills.model.stored import Data, parse
 from fournines.drills.observe.sampling import Offset, Sampling, Session
 from fournines.drills.store.old_keys import with_current_keys
 from fournines.drills.store.writer import SPEC, TIMELINE, UNDO, VERDICT, RunFolder
@@ -41,7 +41,6 @@ STILL_BROKEN = (f"{UNDO} exists, so the fault has not been undone. The next `fou
 NO_VERDICT = "the run has no verdict (refused, interrupted or killed), so there is nothing to report"
 ANOTHER_RUN = "name another run, or run the drill again"
 ONE_CLOCK = Offset(0.0, 0.0)
-
 
 Value = TypeVar("Value")
 SessionKey: TypeAlias = tuple[str, int]   # the node and the number of its session
@@ -92,6 +91,16 @@ class Recorded:
         return self.folder.resolve().name
 
 
+@dataclass(frozen=True, slots=True)
+class _Times(Timeline):
+    """The content of ``timeline.json``."""
+
+    clocks: Mapping[str, list[Mapping[str, float | None]]]
+    """For each node, the ``Offset`` of each session. Its bounds are null if it was never measured."""
+    injections: tuple[Injection, ...] = ()
+    marks: tuple[Mark, ...] = ()
+
+
 def read_run(path: Path) -> Recorded:
     """The run in a folder. Raises ``DrillError``."""
     result = read_result(path)
@@ -115,37 +124,36 @@ def read_record(path: Path, target: str) -> Record:
     spec = read_values(path / SPEC, spec_from_data)
     asked = _history(folder.history)
     recorded = (path / TIMELINE).exists()
-    timeline, clocks, injections = read_values(path / TIMELINE, _times) if recorded else (None, None, ())
-    sampling = _sampling(folder.samples, clocks)
+    times = read_values(path / TIMELINE, lambda data: parse(_Times, data)) if recorded else None
+    sampling = _sampling(folder.samples, _clocks(times) if times else None)
     notes = [TORN.format(item.name) for item in (folder.history, folder.samples) if _is_torn(item)]
     if (path / UNDO).exists():
         notes.append(STILL_BROKEN)
-    if timeline is None:
+    if times is None:
         timeline = _inferred(asked, sampling.samples(spec.address).get(target, ()), spec, folder.samples)
         notes.append(OLD_RUN)
+    else:
+        timeline = Timeline(times.began_s, times.injected_s, times.healed_s, times.ended_s)
+    injections, marks = (times.injections, times.marks) if times else ((), ())
     if not injections:
         injections = (_the_first(spec, target, timeline),)
         notes += [ONLY_FIRST] if spec.several else []
-    marks = read_values(path / TIMELINE, _marks) if recorded else ()
     return Record(spec, timeline, injections, asked, sampling, tuple(notes), marks)
 
 
-def read_values(path: Path, parse: Callable[[Mapping[str, object]], Value], missing: str = "") -> Value:
-    """Apply ``parse`` to a JSON file. ``missing`` explains its absence. Raises ``DrillError``."""
+def read_values(path: Path, convert: Callable[[Data], Value], missing: str = "",
+                hint: str = ANOTHER_RUN) -> Value:
+    """Apply ``convert`` to a JSON file. ``missing`` explains its absence. Raises ``DrillError``."""
     try:
-        data = json.loads(_bytes(path, missing))
+        with _reading(path, missing):
+            data = json.loads(read_limited(path, STORED_BYTES))
         if not isinstance(data, dict):
             raise TypeError("it is not an object")
-        return parse(with_current_keys(path.name, data))
+        return convert(with_current_keys(path.name, data))
     except KeyError as problem:
-        raise DrillError(f"{path} cannot be used: it lacks {problem.args[0]}", hint=ANOTHER_RUN) from None
+        raise DrillError(f"{path} cannot be used: it lacks {problem.args[0]}", hint=hint) from None
     except (ValueError, TypeError, RecursionError) as problem:
-        raise DrillError(f"{path} cannot be used: {problem}", hint=ANOTHER_RUN) from None
-
-
-def _bytes(path: Path, missing: str = "") -> bytes:
-    with _reading(path, missing):
-        return read_limited(path, STORED_BYTES)
+        raise DrillError(f"{path} cannot be used: {problem}", hint=hint) from None
 
 
 def _lines(path: Path) -> Iterator[bytes]:
@@ -205,40 +213,24 @@ def _sampling(path: Path, clocks: Clocks | None) -> Sampling:
     return found
 
 
-def _times(data: Mapping[str, object]) -> tuple[Timeline, Clocks, tuple[Injection, ...]]:
-    """Old runs have no list of injections."""
-    timeline = Timeline(*(number(data, key) for key in ("began_s", "injected_s", "healed_s", "ended_s")))
-    clocks = {(node, index): _offset(item) for node in object_(data, "clocks")
-              for index, item in enumerate(objects(object_(data, "clocks"), node))}
-    injections = [Injection(str(item["what"]), str(item["undo"]), str(item["target"]),
-                            number(item, "injected_s"),
-                            number(item, "undone_s"))
-                  for item in (objects(data, "injections") if "injections" in data else ())]
-    return timeline, clocks, tuple(injections)
-
-
-def _marks(data: Mapping[str, object]) -> tuple[Mark, ...]:
-    marks = objects(data, "marks") if "marks" in data else []
-    return tuple(Mark(number(mark, "at_s"), str(mark["label"])) for mark in marks)
+def _clocks(times: _Times) -> Clocks:
+    clocks = {}
+    for node, sessions in times.clocks.items():
+        for number, bounds in enumerate(sessions):
+            lo_s, hi_s = bounds.get("lo_s"), bounds.get("hi_s")
+            clocks[node, number] = Offset() if lo_s is None or hi_s is None else Offset(lo_s, hi_s)
+    return clocks
 
 
 def _the_first(spec: Spec, target: str, timeline: Timeline) -> Injection:
     """The first injection, reconstructed from the drill's description."""
     return Injection(_words(spec.act, spec.broken), _words(spec.undo, spec.broken), target,
-                     timeline.injected_s,
-                     timeline.healed_s)
+                     timeline.injected_s, timeline.healed_s)
 
 
 def _words(act: str, broken: str) -> str:
     """``power off``; ``hang mariadb.service``; ``cut management``."""
     return " ".join(filter(None, (act.replace("_", " "), broken)))
-
-
-def _offset(data: Mapping[str, object]) -> Offset:
-    """The bounds are null if the clocks were never compared."""
-    if data["lo_s"] is None or data["hi_s"] is None:
-        return Offset()
-    return Offset(number(data, "lo_s"), number(data, "hi_s"))
 
 
 def _inferred(asked: History, target: Sequence[Sample], spec: Spec, path: Path) -> Timeline:

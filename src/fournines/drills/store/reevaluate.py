@@ -25,24 +25,22 @@ from fournines.drills.analysis.spec import drill_from_data
 from fournines.drills.analysis.throttling import throttling_findings, without_held_up
 from fournines.drills.checkers.gaps import measure
 from fournines.drills.checkers.jobs import JobRow, JobRules, job_rows, job_verdicts, nothing_left
-from fournines.drills.checkers.majorities import View
+from fournines.drills.checkers.majorities import DATABASE, View
 from fournines.drills.faults.effects import Observation
 from fournines.drills.model.drill import SILENCING, Drill, Target
 from fournines.drills.model.extent import Extent
-from fournines.drills.model.groups import DATABASE
-from fournines.drills.model.json_fields import Data, objects
 from fournines.drills.model.outside import RAN_TO_ITS_END
-from fournines.drills.model.redundancy import Redundancy
 from fournines.drills.model.schedule import Window
 from fournines.drills.model.settings import IMAGES, OBJECTS, SQL_BANK, allowed_s, in_time_s
-from fournines.drills.model.verdict import Verdict, merge
+from fournines.drills.model.stored import Data, parse_key
+from fournines.drills.model.verdict import Redundancy, Verdict, merge
 from fournines.drills.observe.host_cpu import overloaded
 from fournines.drills.observe.pacemaker_log import FENCING
 from fournines.drills.observe.roles import role
 from fournines.drills.store.reader import Record, read_record, read_result, read_values
 from fournines.drills.store.writer import DURING, OBSERVED, SPEC
 from fournines.engine.verify import UNKNOWN
-from fournines.findings import Severity, finding_from_data
+from fournines.findings import Finding, Severity
 
 LEAST_DETECTION_S = 2.0     # Corosync's shortest detection: a token timeout plus 1.2 times that
 NEVER_SEEN = Redundancy(0.0, math.inf, math.inf)
@@ -125,7 +123,7 @@ def _vips(record: Record) -> dict[str, str]:
 
 def _errors(data: Data) -> tuple[str, ...]:
     """The errors that ``write_health`` recorded, with the certain ones first."""
-    found = sorted(map(finding_from_data, objects(data, "findings")),
+    found = sorted(parse_key(list[Finding], data, "findings"),
                    key=lambda finding: finding.summary.startswith(UNKNOWN))
     return tuple(str(finding) for finding in found if finding.severity is Severity.ERROR)
 

@@ -26,7 +26,8 @@ from dataclasses import asdict, is_dataclass
 from datetime import UTC, datetime
 from pathlib import Path
 
-from fournines.drills.faults.injection import Intervention, from_data
+from fournines.drills.faults.injection import Intervention
+from fournines.drills.model.stored import parse
 from fournines.drills.observe.environment import Health
 from fournines.durable import write_durably
 from fournines.errors import DrillError
@@ -108,7 +109,7 @@ class RunFolder:
 
         They are data, never code.
         """
-        self.write(UNDO, [undo.as_data() for undo in undos])
+        self.write(UNDO, undos)
 
     def disarm(self) -> None:
         """Record that the fault has been undone."""
@@ -124,8 +125,9 @@ def armed(runs: Path) -> dict[Path, tuple[Intervention, ...]]:
     for path in sorted((*runs.glob(f"*/{UNDO}"), *runs.glob(f"*/*/{UNDO}"))):
         try:
             written = json.loads(path.read_text())
-            found[path.parent] = tuple(map(from_data, written if isinstance(written, list) else [written]))
-        except (ValueError, KeyError, TypeError, AttributeError) as problem:
+            undos = written if isinstance(written, list) else [written]
+            found[path.parent] = tuple(parse(Intervention, undo) for undo in undos)
+        except ValueError as problem:
             raise DrillError(f"{path} is not a valid undo: {problem}",
                              hint="undo the fault yourself, then remove the file") from None
     return found

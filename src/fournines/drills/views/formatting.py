@@ -9,8 +9,7 @@ from fournines.console import count, seconds
 from fournines.drills.analysis.confidence import runs_to_show
 from fournines.drills.analysis.result import FAULT, RESULTS, Result, Row
 from fournines.drills.checkers.jobs import JobRow
-from fournines.drills.model.redundancy import Redundancy
-from fournines.drills.model.verdict import Verdict
+from fournines.drills.model.verdict import Redundancy, Verdict
 from fournines.drills.views.budget import AVAILABILITY, Cost
 from fournines.drills.views.comparison import Group
 

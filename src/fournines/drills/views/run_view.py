@@ -17,10 +17,9 @@ from fournines.drills.checkers.gaps import Gap, gaps, of_fault, of_return
 from fournines.drills.checkers.jobs import JobRow
 from fournines.drills.model.operation import Outcome
 from fournines.drills.model.outside import Mark
-from fournines.drills.model.redundancy import Redundancy
 from fournines.drills.model.schedule import Injection
 from fournines.drills.model.settings import in_time_s
-from fournines.drills.model.verdict import Verdict
+from fournines.drills.model.verdict import Redundancy, Verdict
 from fournines.drills.observe.host_cpu import OVERLOADED
 from fournines.drills.observe.pacemaker_log import TakeoverStep
 from fournines.drills.store.reader import Recorded

@@ -12,6 +12,7 @@ from rich.text import Text
 
 from fournines.console import BAD, DOUBTFUL, GOOD, QUIET, STRONG, line
 from fournines.drills.analysis.result import Row, truths_as_data
+from fournines.drills.model.stored import dump
 from fournines.drills.model.verdict import Verdict, word
 from fournines.drills.observe.host_cpu import OVERLOADED
 from fournines.drills.run.series import Attempt, Series
@@ -47,7 +48,7 @@ class AttemptView:
 
     def as_data(self) -> dict[str, object]:
         """Plain data; null where a gap has no end."""
-        return {**self.attempt.as_data(), "longest_gap_path": self.path, "lost": self.lost,
+        return {**dump(self.attempt), "longest_gap_path": self.path, "lost": self.lost,
                 **truths_as_data(self.truths),
                 "redundant_s": without_infinity(self.redundant_s), "overloaded": self.overloaded,
                 "longest_gap_s": None if math.isinf(self.longest_s) else self.longest_s, "page": self.page}
