@@ -57,6 +57,7 @@ class Expectation:
 
     text: str
     evaluate: Evaluator
+    counts_from_fault: bool = False
 
     def verdict(self, seen: Seen) -> Verdict:
         """Whether it holds for the run."""
@@ -73,14 +74,14 @@ def parse(text: str) -> Expectation:
         most, path = int(found[1]), found[2]
         return Expectation(words, lambda seen: _few_fail(seen, most, path))
     if found := re.fullmatch(r"within (\S+) (.+)", words):
-        return Expectation(words, _within(found[2], _seconds(found[1], words), words))
+        return Expectation(words, _within(found[2], _seconds(found[1], words), words), counts_from_fault=True)
     raise _not_understood(words)
 
 
 def parse_from_outside(text: str) -> Expectation:
     """The same for a run that cannot see the nodes, and does not know when a fault began."""
     expectation = parse(text)
-    if expectation.text.startswith("within "):
+    if expectation.counts_from_fault:
         raise DrillError(f"a tenant cannot check: {expectation.text}",
                          hint=f"--within limits every gap. Otherwise write: {'; or: '.join(FORMS[-2:])}")
     return expectation

@@ -10,12 +10,11 @@ from fournines.cluster.timers.timer import shown
 from fournines.drills.model.jobs import NOT_LISTED, Job, JobKind
 from fournines.drills.model.operation import OTHER_BYTES
 from fournines.drills.model.schedule import Timeline
-from fournines.drills.model.verdict import Verdict
+from fournines.drills.model.verdict import NOTHING_LEFT, Verdict
 
 LATER_SUCCEED = "jobs that start after the recovery target succeed"
 ALL_SUCCEED = "jobs succeed"
 INTACT_DATA = "jobs read back what they wrote"
-NOTHING_LEFT = "everything that the run created is deleted"
 MOST_NAMED = 50   # jobs in a verdict's evidence
 
 

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass
+from enum import Enum, auto
 from typing import Annotated, TypeAlias
 
 from pydantic import PlainSerializer, PlainValidator
 
+from fournines.drills.model.settings import CONNECTION, IMAGES, OBJECTS, SQL_BANK, TASKS
 from fournines.drills.model.stored import Bound, dump
 
 
@@ -27,6 +29,22 @@ def _truth_of(written: object) -> bool | None:
 Truth: TypeAlias = Annotated[bool | None, PlainValidator(_truth_of), PlainSerializer(word)]
 
 
+class Topic(Enum):
+    """What a check is about."""
+
+    JOBS = auto()
+    TENANT = auto()    # a task, the open connection, or the removal of the run's resources
+    COMMAND = auto()   # that of --during
+    STORED = auto()    # the bank's tables and the uploads
+    OTHER = auto()
+
+
+NOTHING_LEFT = "everything that the run created is deleted"
+# A check's question is its only key in verdict.json, so its beginning is part of the stored format.
+_TOPICS = {Topic.JOBS: ("jobs ",), Topic.TENANT: (*TASKS, f"{CONNECTION} stays", NOTHING_LEFT),
+           Topic.COMMAND: ("`",), Topic.STORED: (SQL_BANK, IMAGES, OBJECTS)}
+
+
 @dataclass(frozen=True, slots=True)
 class Verdict:
     """The result of one check."""
@@ -40,6 +58,13 @@ class Verdict:
     evidence: tuple[str, ...] = ()
     on_return: bool = False
     """Whether it counts for the result of the return, and not for that of the fault."""
+
+    @property
+    def topic(self) -> Topic:
+        for topic, beginnings in _TOPICS.items():
+            if self.question.startswith(beginnings):
+                return topic
+        return Topic.OTHER
 
     def as_data(self) -> dict[str, object]:
         """Plain data for ``--json``."""

@@ -31,9 +31,9 @@ from fournines.drills.model.drill import SILENCING, Drill, Target
 from fournines.drills.model.extent import Extent
 from fournines.drills.model.outside import RAN_TO_ITS_END
 from fournines.drills.model.schedule import Window
-from fournines.drills.model.settings import IMAGES, OBJECTS, SQL_BANK, allowed_s, in_time_s
+from fournines.drills.model.settings import allowed_s, in_time_s
 from fournines.drills.model.stored import Data, parse_key
-from fournines.drills.model.verdict import Redundancy, Verdict, merge
+from fournines.drills.model.verdict import Redundancy, Topic, Verdict, merge
 from fournines.drills.observe.host_cpu import overloaded
 from fournines.drills.observe.pacemaker_log import FENCING
 from fournines.drills.observe.roles import role
@@ -72,7 +72,7 @@ def _evaluated(path: Path, observed: Observed, *, complete: bool) -> Result:
     findings += throttling_findings(rows, record.history.jobs)
     seen = Seen(rows, observed.redundancy or NEVER_SEEN, evidence.samples, evidence.timeline,
                 evidence.targets if evidence.silences else (),
-                [item for item in verdicts if item.question.startswith((SQL_BANK, IMAGES, OBJECTS))],
+                [item for item in verdicts if item.topic is Topic.STORED],
                 {name: record.sampling.samples(address) for name, address in _vips(record).items()})
     of_jobs, jobs = _jobs(record, evidence, observed)
     verdicts += of_jobs

@@ -17,11 +17,10 @@ from fournines.cluster.timers.timer import shown as shown_duration
 from fournines.console import BAD, DOUBTFUL, GOOD, QUIET, STRONG, count, line, seconds
 from fournines.drills.analysis.result import FAULT, RETURN, Result, Row
 from fournines.drills.catalog import plain_name
-from fournines.drills.checkers.jobs import NOTHING_LEFT, JobRow
+from fournines.drills.checkers.jobs import JobRow
 from fournines.drills.model.drill import Drill
 from fournines.drills.model.outside import OBSERVE
-from fournines.drills.model.settings import CONNECTION, TASKS
-from fournines.drills.model.verdict import Verdict
+from fournines.drills.model.verdict import Topic, Verdict
 from fournines.drills.observe.pacemaker_log import shown
 from fournines.drills.run.suites import Suite
 from fournines.drills.views.formatting import settled
@@ -34,7 +33,7 @@ _WIDTH = 80   # columns
 _UNLIMITED = 1000
 _MOST_REASONS = 4   # of each result
 _NO_BREAK = "\N{NO-BREAK SPACE}"
-_WITHOUT_A_ROW = (*TASKS, f"{CONNECTION} stays", "`", "jobs ", NOTHING_LEFT)   # shown even if they pass
+_WITHOUT_A_ROW = (Topic.TENANT, Topic.COMMAND, Topic.JOBS)   # shown even if they pass
 
 
 def show_drills(console: Console, drills: Iterable[Drill]) -> None:
@@ -116,7 +115,7 @@ def _reasons(verdicts: Sequence[Verdict]) -> list[str]:
     if len(missed) > _MOST_REASONS:
         missed[_MOST_REASONS - 1:] = [f"the report has {len(missed) - _MOST_REASONS + 1} more"]
     return [*missed, *(f"kept: {item.question}" for item in verdicts
-                       if item.truth and item.question.startswith(_WITHOUT_A_ROW))]
+                       if item.truth and item.topic in _WITHOUT_A_ROW)]
 
 
 def _warnings(findings: Sequence[Finding]) -> dict[str, list[str]]:

@@ -9,7 +9,7 @@ from fournines.cluster.timers.timer import shown
 from fournines.console import count
 from fournines.drills.analysis.result import FAULT, Result, Row
 from fournines.drills.checkers.jobs import JobRow
-from fournines.drills.model.verdict import worst
+from fournines.drills.model.verdict import Topic, worst
 
 
 def summary(result: Result) -> str:
@@ -19,7 +19,7 @@ def summary(result: Result) -> str:
     written, written_truth = _written(result.rows)
     truth = result.results.get(FAULT, result.verdict).truth
     jobs_truth = worst(verdict.truth for verdict in result.verdicts
-                       if verdict.question.startswith("jobs ") and not verdict.on_return)
+                       if verdict.topic is Topic.JOBS and not verdict.on_return)
     told_truth = worst((served_truth, written_truth, jobs_truth is not False))
     others = "" if truth or truth is told_truth else \
         " Another check is unknown." if truth is None else " Another check failed."
