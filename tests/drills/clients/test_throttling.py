@@ -8,6 +8,7 @@ from email.utils import format_datetime
 import pytest
 
 from drills.made_up_cloud import Cloud
+from fournines.drills.clients.jobs.resources import VOLUMES
 from fournines.drills.clients.openstack import ApiError, Session
 from fournines.drills.clients.throttling import Patience, reporting_waits
 
@@ -48,5 +49,5 @@ async def test_a_wait_does_not_use_up_a_time_limit(cloud: Cloud, monkeypatch: py
     await api.log_in()
     refusals = iter([True])
     cloud.throttles, cloud.retry_after = lambda method, path: next(refusals, False), "2"
-    assert (await api.wait_for("volume", "volume", volume["id"], "available", 1.5))["name"] == "slow"
+    assert (await api.wait_for(VOLUMES.ref(volume["id"]), "available", 1.5))["name"] == "slow"
     await api.close()

@@ -6,6 +6,7 @@ from ipaddress import ip_address
 
 import httpx
 
+from fournines.drills.clients.jobs.resources import FLOATING_IPS, PORTS
 from fournines.drills.clients.openstack import ApiError, Resource, Session
 
 
@@ -14,7 +15,7 @@ async def address_of(api: Session, server_id: str, name: str, network: Resource 
 
     A project's own network counts only if it is named: on this host, its addresses may be other machines'.
     """
-    ports: list[Resource] = (await api.get("network", "/ports", device_id=server_id))["ports"]
+    ports = await api.find(PORTS, device_id=server_id)
     if network is not None:
         for port in ports:
             if port["network_id"] == network["id"] and (address := _fixed_address(port)):
@@ -39,7 +40,7 @@ def _fixed_address(port: Resource) -> str:
 
 async def _floating_address(api: Session, port: Resource) -> str:
     try:
-        found = (await api.get("network", "/floatingips", port_id=port["id"]))["floatingips"]
+        found = await api.find(FLOATING_IPS, port_id=port["id"])
     except ApiError as problem:
         if problem.status != httpx.codes.NOT_FOUND:   # that is a Neutron without routers
             raise

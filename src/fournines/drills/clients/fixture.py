@@ -11,13 +11,15 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import hashlib
-import time
 from collections.abc import AsyncIterator, Callable
 from dataclasses import replace
 from pathlib import Path
 
 from fournines.drills.clients.addresses import address_of
+from fournines.drills.clients.jobs import resources
+from fournines.drills.clients.jobs.resources import DELETED, SERVERS, VOLUMES, Collection
 from fournines.drills.clients.openstack import POLL_S, ApiError, Resource, Session
+from fournines.drills.clients.polling import polls
 from fournines.drills.clients.server_parts import (
     boot_volume_gib,
     boot_volume_name,
@@ -72,32 +74,23 @@ class Fixture:
                 found = replace(found, device=await self._volume(server))
         return found
 
-    async def _delete(self, service: str, kind: str, resource: Resource) -> None:
-        self._progress(f"deleting the drills' {kind.removesuffix('s')}")
-        await self._tenant.delete(service, f"/{kind}/{resource['id']}")
+    async def _delete(self, collection: Collection, resource: Resource) -> None:
+        self._progress(f"deleting the drills' {collection.name}")
+        await self._tenant.delete(collection.ref(resource["id"]))
 
-    async def _delete_server(self, server: str) -> None:
-        await self._delete("compute", "servers", {"id": server})
-        await self._tenant.wait_for("compute", "server", server, "deleted", CREATE_S)
+    async def _create(self, collection: Collection, **attributes: object) -> Resource:
+        self._progress(f"creating the drills' {collection.name}")
+        return await self._tenant.create(collection, **{collection.name_field: self._name}, **attributes)
 
-    async def _named(self, service: str, kind: str) -> list[Resource]:
-        listed: list[Resource] = (await self._tenant.get(service, f"/{kind}", name=self._name))[_key(kind)]
-        return listed
-
-    async def _ensure(self, kind: str, **attributes: object) -> Resource:
-        """A Neutron resource."""
-        if existing := await self._named("network", f"{kind}s"):
-            return existing[0]
-        self._progress(f"creating the drills' {kind}")
-        created: Resource = (await self._tenant.request(
-            "POST", "network", f"/{kind}s", {_key(kind): {"name": self._name, **attributes}}))[_key(kind)]
-        return created
+    async def _ensure(self, collection: Collection, **attributes: object) -> Resource:
+        existing = await self._tenant.find(collection, name=self._name)
+        return existing[0] if existing else await self._create(collection, **attributes)
 
     async def _users_server(self, name: str, network: Resource | None) -> TenantSettings:
         async def listed(**query: str) -> list[Resource]:
             projects = {} if self._admin is self._tenant else {"all_tenants": "1"}
-            found = await self._admin.get("compute", "/servers/detail", **projects, **query)
-            return [each for each in found["servers"] if name in (each["id"], each["name"])]
+            found = await self._admin.find(SERVERS, **projects, **query)
+            return [each for each in found if name in (each["id"], each["name"])]
 
         servers = await listed(uuid=name) or await listed(name=name)
         if len(servers) != 1:
@@ -112,13 +105,13 @@ class Fixture:
         api = self._tenant
         if desired.image:
             return await find_image(api, desired.image)
-        for image in await self._named("image", "images"):
+        for image in await api.find(resources.IMAGES, name=self._name):
             if image["status"] == "active":
                 return image
-            await self._delete("image", "images", image)   # an interrupted upload
+            await self._delete(resources.IMAGES, image)   # an interrupted upload
         self._progress("uploading the guest image")
-        image = await api.request("POST", "image", "/images",
-                                  {"name": self._name, "disk_format": "raw", "container_format": "bare"})
+        image = await api.create(resources.IMAGES, name=self._name, disk_format="raw",
+                                 container_format="bare")
         await api.upload(image["id"], lambda: _chunks(Path(desired.image_file)))
         return await api.get("image", f"/images/{image['id']}")   # now with its size
 
@@ -129,23 +122,17 @@ class Fixture:
             if flavor["name"] == self._name:
                 return dict(flavor)
         self._progress("creating the drills' flavor")
-        created = await self._admin.request("POST", "compute", "/flavors",
-                                            {"flavor": {"name": self._name, **FLAVOR}})
-        return dict(created["flavor"])
+        return await self._admin.create(resources.FLAVORS, name=self._name, **FLAVOR)
 
     async def _network(self) -> str:
-        network = await self._ensure("network")
-        await self._ensure("subnet", network_id=network["id"], cidr=SUBNET, ip_version=4)
+        network = await self._ensure(resources.NETWORKS)
+        await self._ensure(resources.SUBNETS, network_id=network["id"], cidr=SUBNET, ip_version=4)
         return str(network["id"])
-
-    async def _interfaces(self, router: Resource) -> list[Resource]:
-        ports = (await self._tenant.get("network", "/ports", device_id=router["id"]))["ports"]
-        return [port for port in ports if port["device_owner"] != "network:router_gateway"]
 
     async def _router(self, network: str, named: str) -> str:
         """Connect the network to an external one, and return the ID of that."""
         api = self._tenant
-        external = (await api.get("network", "/networks", **{"router:external": "true"}))["networks"]
+        external = await api.find(resources.NETWORKS, **{"router:external": "true"})
         if named:
             external = [network for network in external if named in (network["id"], network["name"])]
             if not external:
@@ -155,15 +142,16 @@ class Fixture:
             raise ApiError("the cloud has no external network: name a provider network with the --network of "
                            "drill observe, or give drill run --skip floating-ip --skip volume")
         outside = min(external, key=lambda each: (each["name"] != "public", each["name"]))
-        router = await self._ensure("router", external_gateway_info={"network_id": outside["id"]})
-        if not await self._interfaces(router):
-            subnet = (await api.get("network", "/subnets", network_id=network))["subnets"][0]
+        router = await self._ensure(resources.ROUTERS, external_gateway_info={"network_id": outside["id"]})
+        ports = await api.find(resources.PORTS, device_id=router["id"])
+        if all(port["device_owner"] == "network:router_gateway" for port in ports):
+            subnet = (await api.find(resources.SUBNETS, network_id=network))[0]
             await api.request("PUT", "network", f"/routers/{router['id']}/add_router_interface",
                               {"subnet_id": subnet["id"]})
         return str(outside["id"])
 
     async def _security_group(self) -> str:
-        group = await self._ensure("security-group")
+        group = await self._ensure(resources.SECURITY_GROUPS)
         present = {rule["protocol"] for rule in group["security_group_rules"]}
         ssh = {"protocol": "tcp", "port_range_min": SSH_PORT, "port_range_max": SSH_PORT}
         for rule in ({"protocol": "icmp"}, ssh):
@@ -173,10 +161,6 @@ class Fixture:
                                            {"security_group_rule": body})
         return str(group["id"])
 
-    async def _keypairs(self) -> list[str]:
-        listed = (await self._tenant.get("compute", "/os-keypairs"))["keypairs"]
-        return [each["keypair"]["name"] for each in listed if each["keypair"]["name"].startswith(self._name)]
-
     async def _server(self, template: TenantSettings, public_key: str,
                       network: Resource | None = None) -> str:
         """A running instance. One that has failed, or has another key or image, is replaced.
@@ -185,85 +169,74 @@ class Fixture:
         """
         api = self._tenant
         keypair = f"{self._name}-{hashlib.sha256(public_key.encode()).hexdigest()[:12]}"
-        for server in (await api.get("compute", "/servers/detail", name=f"^{self._name}$"))["servers"]:
+        for server in await api.find(SERVERS, name=f"^{self._name}$"):
+            ref = SERVERS.ref(server["id"])
             fits = server["key_name"] == keypair and _image_of(server) == template.image_id
             if not fits or server["status"] not in ("ACTIVE", "SHUTOFF"):
-                await self._delete_server(server["id"])
+                await self._delete(SERVERS, server)
+                await api.wait_for(ref, DELETED, CREATE_S)
                 continue
             if server["status"] == "SHUTOFF":
                 self._progress("starting the drills' server")
-                await api.request("POST", "compute", f"/servers/{server['id']}/action", {"os-start": None})
-                await api.wait_for("compute", "server", server["id"], "active", CREATE_S)
-            return str(server["id"])
+                await api.request("POST", "compute", f"{ref.path}/action", {"os-start": None})
+                await api.wait_for(ref, "active", CREATE_S)
+            return ref.id
         attributes: dict[str, object] = {"key_name": keypair}
         if network is None or network.get("port_security_enabled", True):   # Nova refuses a group otherwise
             attributes["security_groups"] = [{"name": await self._security_group()}]
         if network is not None and not await self._has_dhcp(network):
             attributes["config_drive"] = True   # the guest's only source of its address and its key
-        if keypair not in await self._keypairs():
-            await api.request("POST", "compute", "/os-keypairs",
-                              {"keypair": {"name": keypair, "public_key": public_key}})
+        if keypair not in [entry["keypair"]["name"] for entry in await api.find(resources.KEYPAIRS)]:
+            await api.create(resources.KEYPAIRS, name=keypair, public_key=public_key)
         self._progress("creating the drills' server")
         return await create_server(api, self._name, template, **attributes)
 
     async def _has_dhcp(self, network: Resource) -> bool:
-        subnets = (await self._tenant.get("network", "/subnets", network_id=network["id"]))["subnets"]
+        subnets = await self._tenant.find(resources.SUBNETS, network_id=network["id"])
         return not subnets or any(subnet["enable_dhcp"] for subnet in subnets)   # they may be hidden
 
     async def _floating_ip(self, server: str, external: str) -> str:
         api = self._tenant
-        port = (await api.get("network", "/ports", device_id=server))["ports"][0]["id"]
-        for found in (await api.get("network", "/floatingips", description=self._name))["floatingips"]:
+        port = (await api.find(resources.PORTS, device_id=server))[0]["id"]
+        for found in await api.find(resources.FLOATING_IPS, description=self._name):
             if found["port_id"] != port:
                 await api.request("PUT", "network", f"/floatingips/{found['id']}",
                                   {"floatingip": {"port_id": port}})
             return str(found["floating_ip_address"])
-        self._progress("creating the drills' floating IP")
-        created = await api.request("POST", "network", "/floatingips", {
-            "floatingip": {"floating_network_id": external, "port_id": port, "description": self._name}})
-        return str(created["floatingip"]["floating_ip_address"])
+        created = await self._create(resources.FLOATING_IPS, floating_network_id=external, port_id=port)
+        return str(created["floating_ip_address"])
 
     async def _await_ssh(self, address: str) -> None:
-        end_s, told = time.monotonic() + CREATE_S, False
-        while time.monotonic() < end_s:
+        async for attempt in polls(POLL_S, CREATE_S):
             with contextlib.suppress(OSError):
                 async with asyncio.timeout(POLL_S):
                     _, writer = await asyncio.open_connection(address, SSH_PORT)
                 writer.close()
                 return
-            if not told:
+            if attempt == 0:
                 self._progress(f"waiting for SSH at {address}")
-                told = True
-            await asyncio.sleep(POLL_S)
         raise ApiError(f"{address} accepted no SSH connection within {CREATE_S:g} s")
-
-    async def _volumes(self) -> list[Resource]:
-        response = await self._tenant.get("volume", "/volumes/detail", name=self._name)
-        listed: list[Resource] = response["volumes"]
-        return listed
 
     async def _volume(self, server: str) -> str:
         """Attach the volume, and return its device in the instance."""
         api, volume = self._tenant, None
-        for each in await self._volumes():
+        for each in await api.find(VOLUMES, name=self._name):
             if each["status"].startswith("error"):
-                await self._delete("volume", "volumes", each)
+                await self._delete(VOLUMES, each)
             elif each["status"] != "deleting":
                 volume = each
         if volume is None:
-            self._progress("creating the drills' volume")
-            volume = (await api.request("POST", "volume", "/volumes",
-                                        {"volume": {"name": self._name, "size": 1}}))["volume"]
+            volume = await self._create(VOLUMES, size=1)
         path = f"/servers/{server}/os-volume_attachments"
         attached = [each for each in (await api.get("compute", path))["volumeAttachments"]
                     if each["volumeId"] == volume["id"]]
         if not attached:
-            await api.wait_for("volume", "volume", volume["id"], "available", CREATE_S)
+            await api.wait_for(VOLUMES.ref(volume["id"]), "available", CREATE_S)
             self._progress("attaching the drills' volume")
             response = await api.request("POST", "compute", path,
                                          {"volumeAttachment": {"volumeId": volume["id"]}})
             attached = [response["volumeAttachment"]]
-        await api.wait_for("volume", "volume", volume["id"], "in-use", CREATE_S)
+        await api.wait_for(VOLUMES.ref(volume["id"]), "in-use", CREATE_S)
         return str(attached[0]["device"])
 
 
@@ -272,32 +245,26 @@ async def create_server(api: Session, name: str, template: TenantSettings, **att
     disk: dict[str, object] = {"imageRef": template.image_id}
     if template.boot_volume_gib:
         await delete_unused_boot_volumes(api, name)
-        response = await api.request("POST", "volume", "/volumes", {"volume": {
-            "name": boot_volume_name(name), "size": template.boot_volume_gib, "imageRef": template.image_id}})
-        volume = await api.wait_for("volume", "volume", response["volume"]["id"], "available", CREATE_S)
+        volume = await api.create(VOLUMES, name=boot_volume_name(name), size=template.boot_volume_gib,
+                                  imageRef=template.image_id)
+        await api.wait_for(VOLUMES.ref(volume["id"]), "available", CREATE_S)
         disk = {**booting_from(volume["id"]), "metadata": {IMAGE_KEY: template.image_id}}
-    created = await api.request("POST", "compute", "/servers", {"server": {
-        "name": name, "flavorRef": template.flavor_id, "networks": [{"uuid": template.network_id}], **disk,
-        **attributes}})
-    await api.wait_for("compute", "server", created["server"]["id"], "active", CREATE_S)
-    return str(created["server"]["id"])
+    server = await api.create(SERVERS, name=name, flavorRef=template.flavor_id,
+                              networks=[{"uuid": template.network_id}], **disk, **attributes)
+    await api.wait_for(SERVERS.ref(server["id"]), "active", CREATE_S)
+    return str(server["id"])
 
 
 async def delete_unused_boot_volumes(api: Session, server: str) -> None:
     """Those that were created for a server of that name, which Nova then refused or never got."""
-    for volume in (await api.get("volume", "/volumes/detail", name=boot_volume_name(server)))["volumes"]:
+    for volume in await api.find(VOLUMES, name=boot_volume_name(server)):
         if volume["status"] in ("available", "error"):
-            await api.delete("volume", f"/volumes/{volume['id']}")
+            await api.delete(VOLUMES.ref(volume["id"]))
 
 
 def _image_of(server: Resource) -> str:
     """Nova names no image for a server that boots from a volume."""
     return str(server["image"]["id"] if server["image"] else server["metadata"].get(IMAGE_KEY, ""))
-
-
-def _key(kind: str) -> str:
-    """Neutron writes ``security-group`` in URLs and ``security_group`` in JSON."""
-    return kind.replace("-", "_")
 
 
 async def _chunks(path: Path) -> AsyncIterator[bytes]:

@@ -1,23 +1,27 @@
-"""A small OpenStack API session: password login, catalog lookup, and polling that survives a failover."""
+"""The tenant's client of the fixture, the jobs and the tasks. Measured requests use ``workloads/http.py``."""
 
 from __future__ import annotations
 
 import asyncio
 import contextlib
+import math
 import re
 import socket
 import time
-from collections.abc import AsyncIterable, Callable, Mapping
-from typing import Any, TypeAlias
+from collections.abc import AsyncIterable, Awaitable, Callable, Mapping
+from typing import Any, TypeAlias, TypeVar
 
 import httpx
 
 from fournines.drills.clients import trust
+from fournines.drills.clients.jobs.resources import DELETED, Collection, Ref
+from fournines.drills.clients.polling import polls
 from fournines.drills.clients.throttling import Patience
-from fournines.drills.clients.workloads.http import authenticate
+from fournines.drills.clients.workloads.http import Token
 from fournines.drills.model.settings import KeystoneSettings
 
 Resource: TypeAlias = dict[str, Any]
+Done = TypeVar("Done")
 
 POLL_S = 3.0
 TIMEOUT = httpx.Timeout(120.0, connect=5.0)
@@ -54,7 +58,7 @@ class Session:
         direct = None if keystone.proxied else httpx.AsyncHTTPTransport(verify=tls, socket_options=_KEEPALIVE)
         self.web = httpx.AsyncClient(timeout=TIMEOUT, trust_env=keystone.proxied, verify=tls,
                                      transport=direct)
-        self._token = self._project = ""
+        self._token, self._project = Token(), ""
         self._endpoints: dict[str, str] = {}
 
     def clock_s(self) -> float:
@@ -63,8 +67,7 @@ class Session:
 
     async def log_in(self) -> None:
         """Raises httpx.HTTPError."""
-        response = await authenticate(self.web, self._keystone, self.patience)
-        self._token = response.headers["X-Subject-Token"]
+        response = await self._token.log_in(self.web, self._keystone, self.patience)
         self._project = response.json()["token"].get("project", {}).get("id", "")
         if self._keystone.endpoints is not None:
             self._endpoints = dict(self._keystone.endpoints)
@@ -77,13 +80,13 @@ class Session:
 
     async def project(self) -> str:
         """The project's ID."""
-        if not self._token:
+        if not self._token.latest:
             await self.log_in()
         return self._project
 
     async def has(self, service: str) -> bool:
         """Whether the catalog has that service."""
-        if not self._token:
+        if not self._token.latest:
             await self.log_in()
         return any(kind in self._endpoints for kind in _TYPES.get(service, (service,)))
 
@@ -96,7 +99,7 @@ class Session:
 
     def headers(self, service: str) -> dict[str, str]:
         """The token, and Nova's microversion."""
-        headers = {"X-Auth-Token": self._token}
+        headers = {"X-Auth-Token": self._token.latest}
         if service == "compute" and self._keystone.compute_version:
             headers["OpenStack-API-Version"] = f"compute {self._keystone.compute_version}"
         return headers
@@ -126,7 +129,7 @@ class Session:
         end_s = time.monotonic() + self._connect_again_s
         while True:
             try:
-                response = await self.patience.send(once) if self._token else None
+                response = await self.patience.send(once) if self._token.latest else None
                 if response is None or response.status_code == 401:
                     await self.log_in()
                     response = await self.patience.send(once)
@@ -142,14 +145,33 @@ class Session:
 
     async def get(self, service: str, path: str, **query: str) -> Resource:
         """Like ``request``, but retried after a connection error or a server error."""
-        for _ in range(READ_ATTEMPTS - 1):
-            try:
-                return await self.request("GET", service, path, query=query)
-            except (ApiError, httpx.HTTPError) as problem:
-                if not is_transient(problem):
-                    raise
-            await asyncio.sleep(POLL_S)
-        return await self.request("GET", service, path, query=query)
+        return await retried(lambda: self.request("GET", service, path, query=query), READ_ATTEMPTS)
+
+    async def find(self, collection: Collection, **query: str) -> list[Resource]:
+        """The first page of a listing."""
+        page = await self.get(collection.service, collection.path + collection.listing, **query)
+        found: list[Resource] = page[collection.list_key]
+        return found
+
+    async def create(self, collection: Collection, **attributes: object) -> Resource:
+        """The new resource, as far as the response describes it."""
+        wrapper = collection.wrapper
+        body = {wrapper: attributes} if wrapper and collection.wraps_requests else attributes
+        response = await self.request("POST", collection.service, collection.path, body)
+        created: Resource = response[wrapper] if wrapper else response
+        return created
+
+    async def show(self, ref: Ref, timeout_s: float | None = None) -> Resource:
+        """The resource now, without a second attempt. One that is gone has only the status ``DELETED``."""
+        collection = ref.collection
+        try:
+            response = await self.request("GET", collection.service, ref.path, timeout_s=timeout_s)
+        except ApiError as problem:
+            if problem.status == httpx.codes.NOT_FOUND:
+                return {collection.status_field: DELETED}
+            raise
+        shown: Resource = response[collection.wrapper] if collection.wrapper else response
+        return shown
 
     async def upload(self, image: str, content: Callable[[], AsyncIterable[bytes]]) -> None:
         """Store the data of a queued image. ``content`` is called for each attempt."""
@@ -157,39 +179,57 @@ class Session:
         url = self.url("image", f"/images/{image}/file")
         _checked(await self.patience.send(lambda: self.web.put(url, content=content(), headers=headers)))
 
-    async def delete(self, service: str, path: str) -> None:
-        """Delete a resource unless it is already gone."""
+    async def delete(self, ref: Ref) -> None:
+        """Ask for the deletion of a resource, unless it is already gone."""
         try:
-            await self.request("DELETE", service, path)
+            await self.request("DELETE", ref.collection.service, ref.path)
         except ApiError as problem:
-            if problem.status != 404:
+            if problem.status != httpx.codes.NOT_FOUND:
                 raise
 
-    async def wait_for(self, service: str, kind: str, identity: str, status: str,
-                       within_s: float) -> Resource:
-        """Poll a server or a volume until it has ``status``, or is gone if that is ``deleted``."""
-        end_s, seen = self.clock_s() + within_s, "no response"
-        while self.clock_s() < end_s:
+    async def wait_for(self, ref: Ref, desired: str, within_s: float) -> Resource:
+        """Poll a server or a volume until it has that status. Survives a failover."""
+        kind, seen = ref.collection.name, "no response"
+        async for _ in polls(POLL_S, within_s, self.clock_s):
             try:
-                found: Resource = (await self.request("GET", service, f"/{kind}s/{identity}"))[kind]
+                found = await self.show(ref)
             except (ApiError, httpx.HTTPError) as problem:
-                if isinstance(problem, ApiError) and problem.status == 404 and status == "deleted":
-                    return {}
                 if not is_transient(problem):
                     raise
-            else:
-                seen = str(found["status"]).lower()
-                if seen == status:
-                    return found
-                # A server that had failed keeps that status while it is deleted.
-                if seen.startswith("error") and status != "deleted":
-                    reason = found.get("fault", {}).get("message", f"see the {service} service's log")
-                    raise ApiError(f"the {kind} went into state {seen}: {reason}")
-            await asyncio.sleep(POLL_S)
-        raise ApiError(f"the {kind} was not {status} within {within_s:g} s: {seen}")
+                continue
+            seen = ref.status(found)
+            if seen == desired:
+                return found
+            if seen == DELETED:
+                raise ApiError(f"the {kind} is gone", httpx.codes.NOT_FOUND)
+            # A server that had failed keeps that status while it is deleted.
+            if seen.startswith("error") and desired != DELETED:
+                reason = failure_of(found) or f"see the {ref.collection.service} service's log"
+                raise ApiError(f"the {kind} went into state {seen}: {reason}")
+        raise ApiError(f"the {kind} was not {desired} within {within_s:g} s: {seen}")
 
     async def close(self) -> None:
         await self.web.aclose()
+
+
+async def retried(work: Callable[[], Awaitable[Done]], attempts: float = math.inf,
+                  on_problem: Callable[[Exception], None] = lambda problem: None) -> Done:
+    """Repeat ``work`` after each transient problem."""
+    while True:
+        attempts -= 1
+        try:
+            return await work()
+        except (ApiError, httpx.HTTPError) as problem:
+            if not attempts or not is_transient(problem):
+                raise
+            on_problem(problem)
+        await asyncio.sleep(POLL_S)
+
+
+def failure_of(resource: Resource) -> str:
+    """What Nova, Cinder's backups or Heat say about a failure, if anything."""
+    return str(resource.get("fault", {}).get("message") or resource.get("fail_reason")
+               or resource.get("stack_status_reason") or "")
 
 
 def is_transient(problem: Exception) -> bool:

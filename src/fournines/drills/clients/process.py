@@ -14,6 +14,7 @@ from contextlib import asynccontextmanager
 from pathlib import Path
 
 from fournines.drills.clients.history import Event, HistoryWriter, job_of
+from fournines.drills.clients.polling import until_none
 from fournines.drills.model.jobs import Job
 from fournines.drills.model.settings import TASKS, ClientSettings
 from fournines.errors import DrillError
@@ -21,7 +22,6 @@ from fournines.errors import DrillError
 READY_TIMEOUT_S = 120.0
 STOP_TIMEOUT_S = 270.0    # longer than the clients' own limits together
 KILL_GRACE_S = 2.0
-POLL_S, TELL_EVERY_S = 0.5, 30.0
 NOT_READY_HINT = "a drill needs a working cluster: see 'fournines verify'"
 RECENT_S = 20.0   # a path that is still starting reports an error more often than this
 
@@ -115,15 +115,13 @@ class ClientProcess:
 
     async def settled(self, timeout_s: float, progress: Callable[[str], None]) -> None:
         """Wait until every task has ended and every path has had a success since now, or the timeout."""
-        since_s, told_s = time.monotonic(), time.monotonic()
-        while time.monotonic() < since_s + timeout_s and not self._listening.done():
+        since_s = time.monotonic()
+
+        def pending() -> list[str]:
             unserved = [path for path, served_s in self._served_s.items() if served_s < since_s]
-            if not (pending := [*sorted(self._running_tasks), *unserved]):
-                return
-            if time.monotonic() > told_s + TELL_EVERY_S:
-                progress(f"waiting for: {'; '.join(pending)}")
-                told_s = time.monotonic()
-            await asyncio.sleep(POLL_S)
+            return [] if self._listening.done() else [*sorted(self._running_tasks), *unserved]
+
+        await until_none(pending, progress, timeout_s)
 
     async def ready(self, timeout_s: float = READY_TIMEOUT_S, hint: str = NOT_READY_HINT) -> None:
         """Wait until every path has started. Raises ``DrillError`` with the errors of those that have not."""

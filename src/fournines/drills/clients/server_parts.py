@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 
+from fournines.drills.clients.jobs.resources import IMAGES, NETWORKS
 from fournines.drills.clients.openstack import ApiError, Resource, Session
 
 GIB = 1 << 30
@@ -31,8 +32,7 @@ def needs_boot_volume(flavor: Resource) -> bool:
 
 async def find_image(api: Session, named: str) -> Resource:
     """The image with that name or ID. Raises ``ApiError`` unless there is exactly one."""
-    images: list[Resource] = ((await api.get("image", "/images", name=named))["images"]
-                              or (await api.get("image", "/images", id=named))["images"])
+    images = await api.find(IMAGES, name=named) or await api.find(IMAGES, id=named)
     if len(images) != 1:
         raise ApiError(f"the project sees {len(images)} images named {named}: make one public, and give its "
                        "ID to --image")
@@ -63,8 +63,7 @@ def booting_from(volume_id: str) -> dict[str, object]:
 
 async def find_network(api: Session, named: str) -> Resource:
     """The network with that name or ID. Raises ``ApiError`` unless there is exactly one, with a subnet."""
-    networks: list[Resource] = ((await api.get("network", "/networks", name=named))["networks"]
-                                or (await api.get("network", "/networks", id=named))["networks"])
+    networks = await api.find(NETWORKS, name=named) or await api.find(NETWORKS, id=named)
     if len(networks) != 1:
         raise ApiError(f"the project sees {len(networks)} networks named {named}: give --network an ID from "
                        "`openstack network list`")

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import json
 import math
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from functools import cache
 from typing import Annotated, Any, TypeAlias, TypeVar
 
@@ -20,7 +20,7 @@ Bound: TypeAlias = Annotated[float, BeforeValidator(lambda value: math.inf if va
                              PlainSerializer(lambda value: None if math.isinf(value) else value)]
 """JSON has no infinity, so it is stored as null."""
 
-_adapter = cache(TypeAdapter[Any])
+_adapter: Callable[[object], TypeAdapter[Any]] = cache(TypeAdapter)
 
 
 def dump(value: object) -> dict[str, Any]:

@@ -8,6 +8,7 @@ from collections.abc import Callable, Collection, Iterable, Sequence
 
 from fournines.cluster.topology import Cluster
 from fournines.drills.clients.endpoints import is_cloud
+from fournines.drills.clients.polling import PENDING_POLL_S, until_none
 from fournines.drills.clients.process import ClientProcess
 from fournines.drills.model.jobs import (
     OVERDUE_S,
@@ -21,8 +22,6 @@ from fournines.drills.model.jobs import (
 from fournines.drills.run.preflight import Progress
 from fournines.errors import DrillError, Refused
 from fournines.layers.openstack.services import SERVICES, chosen, descriptions
-
-POLL_S, TELL_EVERY_S = 0.5, 30.0
 
 
 def jobs_of(cluster: Cluster) -> set[str]:
@@ -99,7 +98,7 @@ class JobWaits:
         await self._wait(not_started,
                          until_s=max(calm_s, time.monotonic()) + self._settings.pause_s + 2 * OVERDUE_S)
         self._clients.command(PAUSE_JOBS)
-        await asyncio.sleep(POLL_S)   # for a job that began meanwhile
+        await asyncio.sleep(PENDING_POLL_S)   # for a job that began meanwhile
         await self._wait(lambda: self._making_progress(self._clients.running_jobs, settles_from_s))
 
     def _making_progress(self, jobs: Iterable[Job], from_s: float = 0.0) -> list[str]:
@@ -110,9 +109,5 @@ class JobWaits:
                 and max(job.step_began_s, from_s) > stuck_before_s]
 
     async def _wait(self, pending: Callable[[], Sequence[str]], until_s: float = float("inf")) -> None:
-        told_s = time.monotonic()
-        while (waiting := pending()) and time.monotonic() < until_s and self._clients.is_running:
-            if time.monotonic() > told_s + TELL_EVERY_S:
-                self._tell(f"waiting for: {'; '.join(waiting)}")
-                told_s = time.monotonic()
-            await asyncio.sleep(POLL_S)
+        await until_none(lambda: pending() if self._clients.is_running else (), self._tell,
+                         until_s - time.monotonic())

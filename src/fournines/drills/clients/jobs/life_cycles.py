@@ -10,8 +10,8 @@ from dataclasses import dataclass
 import httpx
 
 from fournines.drills.clients.jobs import qcow2, removal, resources
-from fournines.drills.clients.jobs.resources import Collection, Ref, ref_of
-from fournines.drills.clients.jobs.steps import DELETED, Steps
+from fournines.drills.clients.jobs.resources import DELETED, Collection, Ref, ref_of
+from fournines.drills.clients.jobs.steps import Steps
 from fournines.drills.clients.openstack import ApiError, Resource
 from fournines.drills.clients.server_parts import (
     boot_volume_name,

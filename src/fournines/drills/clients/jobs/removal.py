@@ -6,22 +6,15 @@ import asyncio
 import contextlib
 import math
 import re
-from collections.abc import Callable, Sequence
-from urllib.parse import quote
+from collections.abc import AsyncIterator, Callable, Sequence
+from urllib.parse import parse_qsl, quote, urlsplit
 
 import httpx
 
 from fournines.drills.clients.jobs import resources
-from fournines.drills.clients.jobs.resources import (
-    GONE,
-    Collection,
-    Ref,
-    named_like_drills,
-    ref_of,
-    swift_listing,
-)
-from fournines.drills.clients.openstack import POLL_S, ApiError, Session, describe
-from fournines.drills.model.jobs import NOT_LISTED
+from fournines.drills.clients.jobs.resources import GONE, Collection, Ref, ref_of
+from fournines.drills.clients.openstack import POLL_S, ApiError, Resource, Session, describe
+from fournines.drills.model.jobs import NOT_LISTED, TAG_PREFIX
 from fournines.drills.model.names import Listed
 
 IN_ORDER = (resources.STACKS, resources.LOAD_BALANCERS, resources.ZONES, resources.SECRETS,
@@ -66,7 +59,7 @@ async def list_candidates(api: Session,
     found, unlisted = {}, []
     for collection in offered:
         try:
-            async for resource in named_like_drills(api, collection):
+            async for resource in _named_like_drills(api, collection):
                 ref = ref_of(collection, resource)
                 if (status := ref.status(resource)) not in GONE:
                     found[ref] = Listed(collection.name, ref.id, resource[collection.name_field], status)
@@ -122,15 +115,15 @@ async def _delete_orphaned_vip_ports(api: Session, network: Ref) -> None:
             found = await api.request("GET", balancers.service, balancers.path,
                                       query={"id": named["load_balancer"]})
             if not found[balancers.list_key]:
-                await api.delete("network", f"/ports/{port['id']}")
+                await api.delete(resources.PORTS.ref(port["id"]))
 
 
 async def delete(api: Session, ref: Ref) -> None:
     """Ask for the deletion of a resource, after emptying a container or disconnecting a router."""
     service = ref.collection.service
     if ref.collection is resources.CONTAINERS:
-        for stored in await swift_listing(api, ref.path):
-            await api.delete(service, f"{ref.path}/{quote(stored['name'])}")
+        for stored in await _swift_listing(api, ref.path):
+            await api.delete(Ref(ref.collection, stored["name"], f"{ref.path}/{quote(stored['name'])}"))
     if ref.collection is resources.ROUTERS:
         for port in (await api.request("GET", service, "/ports", query={"device_id": ref.id}))["ports"]:
             if "interface" in port["device_owner"]:
@@ -138,3 +131,39 @@ async def delete(api: Session, ref: Ref) -> None:
                     await api.request("PUT", service, f"{ref.path}/remove_router_interface",
                                       {"port_id": port["id"]})
     await api.request("DELETE", service, ref.path + ref.collection.delete_query)
+
+
+async def _named_like_drills(api: Session, collection: Collection) -> AsyncIterator[Resource]:
+    """The project's resources whose names begin like those of drills, from all pages of the listing."""
+    if collection is resources.CONTAINERS:
+        for container in await _swift_listing(api, "", prefix=TAG_PREFIX):
+            yield container
+        return
+    query = {collection.owner_filter: await api.project()} if collection.owner_filter else {}
+    while True:
+        page = await api.request("GET", collection.service, collection.path + collection.listing, query=query)
+        for entry in page[collection.list_key]:
+            resource = entry["keypair"] if collection is resources.KEYPAIRS else entry
+            if (resource.get(collection.name_field) or "").startswith(TAG_PREFIX):
+                yield resource
+        following = _next_page(page, collection)
+        if not following or not page[collection.list_key]:
+            return
+        # Only the query is used: behind a proxy, a link may have another host.
+        query = {**query, **dict(parse_qsl(urlsplit(following).query))}
+
+
+async def _swift_listing(api: Session, path: str, **query: str) -> list[Resource]:
+    """The first 10,000 containers of the account, or objects of a container."""
+    response = await api.send("GET", resources.CONTAINERS.service, path, query={"format": "json", **query})
+    entries: list[Resource] = response.json() if response.content else []
+    return entries
+
+
+def _next_page(page: Resource, collection: Collection) -> str:
+    """The link to the next page, in any of the three forms that services use. Empty on the last."""
+    for link in page.get(f"{collection.list_key}_links", ()):
+        if link["rel"] == "next":
+            return str(link["href"])
+    links = page.get("links")
+    return str(page.get("next") or (links.get("next", "") if isinstance(links, dict) else ""))

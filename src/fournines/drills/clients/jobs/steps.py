@@ -14,15 +14,14 @@ from dataclasses import replace
 import httpx
 
 from fournines.drills.clients.jobs import removal, resources
-from fournines.drills.clients.jobs.resources import GONE, Ref, ref_of
-from fournines.drills.clients.openstack import ApiError, Resource, Session, describe, is_transient
+from fournines.drills.clients.jobs.resources import DELETED, GONE, Ref, ref_of
+from fournines.drills.clients.openstack import ApiError, Resource, Session, describe, failure_of, is_transient
 from fournines.drills.model.jobs import INTACT, Job
 from fournines.drills.model.operation import OTHER_BYTES
 
 FIRST_POLL_S, LAST_POLL_S, POLL_GROWTH = 1.0, 5.0, 1.3
 POLL_TIMEOUT_S = 20.0
 UNEXPECTED_POLLS = 3   # a stable state other than the desired one, this often in a row, is a failure
-DELETED = "deleted"
 
 
 class Steps:
@@ -62,11 +61,7 @@ class Steps:
         """Begin a step that creates a resource, by default with the job's name."""
         self.begin(f"create the {collection.name}")
         body = {collection.name_field: name or self.name, **attributes}
-        wrapper = collection.wrapper
-        # Heat alone wraps its response and not the request.
-        wrapped = {wrapper: body} if wrapper and collection is not resources.STACKS else body
-        response = await self.api.request("POST", collection.service, collection.path, wrapped)
-        return ref_of(collection, {**body, **(response[wrapper] if wrapper else response)})
+        return ref_of(collection, body | await self.api.create(collection, **body))
 
     async def delete(self, ref: Ref) -> None:
         """A step that lasts until the resource is gone."""
@@ -96,18 +91,13 @@ class Steps:
 
     async def _poll(self, ref: Ref) -> Resource | None:
         """The resource, or None if the service did not answer."""
-        collection = ref.collection
         try:
-            response = await self.api.request("GET", collection.service, ref.path, timeout_s=POLL_TIMEOUT_S)
+            return await self.api.show(ref, POLL_TIMEOUT_S)
         except (ApiError, httpx.HTTPError, TimeoutError) as problem:
-            if isinstance(problem, ApiError) and problem.status == httpx.codes.NOT_FOUND:
-                return {collection.status_field: DELETED}
             if not is_transient(problem):
                 raise
             self.saw(f"{ref} cannot be read: {describe(problem)}")
             return None
-        resource: Resource = response[collection.wrapper] if collection.wrapper else response
-        return resource
 
     def _close_step(self) -> None:
         took_s = time.monotonic() - self.job.step_began_s
@@ -120,7 +110,5 @@ class Steps:
 
 
 def _reason(resource: Resource) -> str:
-    """What Nova, Cinder's backups or Heat say about a failure."""
-    reason = (resource.get("fault", {}).get("message") or resource.get("fail_reason")
-              or resource.get("stack_status_reason"))
-    return f": {' '.join(str(reason).split())[:200]}" if reason else ""
+    reason = " ".join(failure_of(resource).split())[:200]
+    return f": {reason}" if reason else ""

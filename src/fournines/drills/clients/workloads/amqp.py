@@ -19,6 +19,7 @@ from aio_pika.abc import AbstractChannel, AbstractConnection
 
 from fournines.drills.clients import trust
 from fournines.drills.clients.outcomes import AmqpError, of_amqp
+from fournines.drills.clients.polling import polls
 from fournines.drills.clients.workloads.workload import CONNECT_TIMEOUT_S, Emit, Reply
 from fournines.drills.model.operation import Outcome
 from fournines.drills.model.settings import AmqpSettings
@@ -203,12 +204,11 @@ class AmqpWorkload:
         """
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(DELETE_TIMEOUT_S):
-                while True:
+                async for _ in polls(RETRY_S):
                     with contextlib.suppress(TimeoutError, *_BROKEN):
                         async with connected(self.settings) as connection:
                             await (await connection.channel()).queue_delete(self.settings.queue)
                         return
-                    await asyncio.sleep(RETRY_S)
 
     async def _is_drained(self) -> bool:
         """A dead consumer that the broker still counts may hold unacknowledged messages.

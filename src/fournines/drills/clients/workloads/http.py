@@ -44,15 +44,17 @@ class Token:
     """A token that is renewed in the background after half its life, so that no probe waits for a login."""
 
     def __init__(self) -> None:
-        self._value = ""
+        self.latest = ""
+        """That of the last login. Unlike ``value``, reading it starts no renewal."""
         self._login: tuple[httpx.AsyncClient, KeystoneSettings] | None = None
         self._renew_at_s = float("inf")
         self._renewal: asyncio.Task[None] | None = None
 
-    async def log_in(self, web: httpx.AsyncClient, keystone: KeystoneSettings) -> httpx.Response:
+    async def log_in(self, web: httpx.AsyncClient, keystone: KeystoneSettings,
+                     patience: Patience | None = None) -> httpx.Response:
         """Keystone's response. Raises httpx.HTTPError."""
-        response = await authenticate(web, keystone)
-        self._value, self._login = response.headers["X-Subject-Token"], (web, keystone)
+        response = await authenticate(web, keystone, patience)
+        self.latest, self._login = response.headers["X-Subject-Token"], (web, keystone)
         self._renew_at_s = time.monotonic() + _life_s(response) / 2
         return response
 
@@ -62,7 +64,7 @@ class Token:
         if time.monotonic() >= self._renew_at_s and not is_renewing:
             self._renew_at_s = time.monotonic() + RENEW_AGAIN_S
             self._renewal = asyncio.create_task(self._renew())
-        return self._value
+        return self.latest
 
     def refused(self, reply: Reply, status: int = httpx.codes.UNAUTHORIZED) -> None:
         """Renew it soon if a service has refused it, as after the loss of Keystone's keys."""

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-import asyncio
 import contextlib
 import time
 
 import httpx
 
 from fournines.drills.clients.fixture import CREATE_S, NAME, create_server, delete_unused_boot_volumes
-from fournines.drills.clients.openstack import POLL_S, ApiError, Session, describe, is_transient
+from fournines.drills.clients.jobs.resources import DELETED, SERVERS
+from fournines.drills.clients.openstack import ApiError, Session, describe, retried
 from fournines.drills.clients.workloads.workload import Reply
 from fournines.drills.model.operation import Outcome
 from fournines.drills.model.settings import KeystoneSettings
@@ -34,10 +34,10 @@ class ServerWorkload:
     async def attempt(self, value: str) -> Reply:
         sent_s = time.monotonic()
         try:
-            server = await create_server(self._api, SERVER, self._tenant)
+            server = SERVERS.ref(await create_server(self._api, SERVER, self._tenant))
             active_s = time.monotonic() - sent_s
-            await self._delete(server)
-            await self._api.wait_for("compute", "server", server, "deleted", CREATE_S)
+            await retried(lambda: self._api.delete(server))   # by now the undo may be moving the VIP
+            await self._api.wait_for(server, DELETED, CREATE_S)
         except (ApiError, httpx.HTTPError) as problem:
             return Reply(Outcome.UNKNOWN, sent_s, describe(problem))
         return Reply(Outcome.OK, sent_s, result=f"active after {active_s:.0f} s")
@@ -47,18 +47,8 @@ class ServerWorkload:
             await self._delete_leftovers()
         await self._api.close()
 
-    async def _delete(self, server: str) -> None:
-        """Retried, because by now the fault may be undone and the VIP may be moving."""
-        while True:
-            try:
-                return await self._api.delete("compute", f"/servers/{server}")
-            except (ApiError, httpx.HTTPError) as problem:
-                if not is_transient(problem):
-                    raise
-            await asyncio.sleep(POLL_S)
-
     async def _delete_leftovers(self) -> None:
-        for server in (await self._api.get("compute", "/servers", name=f"^{SERVER}$"))["servers"]:
-            await self._api.delete("compute", f"/servers/{server['id']}")
+        for server in await self._api.find(SERVERS, name=f"^{SERVER}$"):
+            await self._api.delete(SERVERS.ref(server["id"]))
         if self._tenant.boot_volume_gib:
             await delete_unused_boot_volumes(self._api, SERVER)

@@ -10,18 +10,17 @@ import asyncio
 import contextlib
 import hashlib
 import time
-from collections.abc import AsyncIterator, Awaitable, Callable
-from typing import TypeVar
+from collections.abc import AsyncIterator
 
 import httpx
 
-from fournines.drills.clients.openstack import POLL_S, ApiError, Session, describe, is_transient
+from fournines.drills.clients.jobs.resources import IMAGES
+from fournines.drills.clients.openstack import ApiError, Session, describe, retried
 from fournines.drills.clients.workloads.stored_data import PREFIX
 from fournines.drills.clients.workloads.workload import Reply
 from fournines.drills.model.operation import OTHER_BYTES, Outcome
 from fournines.drills.model.settings import KeystoneSettings
 
-Done = TypeVar("Done")
 CHUNK = 1 << 18
 CHUNKS = 256             # 64 MiB, far more than the socket buffers on the way hold
 BYTES_PER_S = 2 << 20
@@ -45,8 +44,8 @@ class TransferWorkload:
     async def attempt(self, value: str) -> Reply:
         sent_s = time.monotonic()
         try:
-            image = await self._retried(self._upload)
-            intact = await self._retried(lambda: self._download(image))
+            image = await retried(self._upload, on_problem=self._count)
+            intact = await retried(lambda: self._download(image), on_problem=self._count)
         except (ApiError, httpx.HTTPError) as problem:
             return Reply(Outcome.UNKNOWN, sent_s, describe(problem))
         summary = f"{CHUNK * CHUNKS >> 20} MiB each way, restarts: {self._restarts}"
@@ -54,20 +53,13 @@ class TransferWorkload:
 
     async def finish(self) -> None:
         with contextlib.suppress(ApiError, httpx.HTTPError):
-            for image in (await self._api.get("image", "/images", name=self._name))["images"]:
-                await self._api.delete("image", f"/images/{image['id']}")
+            for image in await self._api.find(IMAGES, name=self._name):
+                await self._api.delete(IMAGES.ref(image["id"]))
         await self._api.close()
 
-    async def _retried(self, work: Callable[[], Awaitable[Done]]) -> Done:
-        while True:
-            try:
-                return await work()
-            except (ApiError, httpx.HTTPError) as problem:
-                if not is_transient(problem):
-                    raise
-                # Requests that found no server did not interrupt a transfer.
-                self._restarts += not isinstance(problem, httpx.ConnectError | httpx.ConnectTimeout)
-            await asyncio.sleep(POLL_S)
+    def _count(self, problem: Exception) -> None:
+        """Requests that found no server did not interrupt a transfer."""
+        self._restarts += not isinstance(problem, httpx.ConnectError | httpx.ConnectTimeout)
 
     def _chunk(self, number: int) -> bytes:
         """The first is empty, so that Glance's format inspection sees a raw image."""
@@ -80,8 +72,7 @@ class TransferWorkload:
                 yield self._chunk(number)
                 await asyncio.sleep(CHUNK / BYTES_PER_S)
 
-        image = await self._api.request("POST", "image", "/images", {
-            "name": self._name, "disk_format": "raw", "container_format": "bare"})
+        image = await self._api.create(IMAGES, name=self._name, disk_format="raw", container_format="bare")
         await self._api.upload(image["id"], slowly)
         return str(image["id"])
 
