@@ -150,7 +150,7 @@ def test_an_invalid_truth_value_is_refused(folder: Path) -> None:
     data = json.loads((folder / "verdict.json").read_text())
     data["verdict"]["truth"] = "perhaps"
     (folder / "verdict.json").write_text(json.dumps(data))
-    with pytest.raises(DrillError, match="'perhaps' is neither true, false nor unknown"):
+    with pytest.raises(DrillError, match="truth is 'perhaps': it is neither true, false nor unknown"):
         read_run(folder)
 
 
