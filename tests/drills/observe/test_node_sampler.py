@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 
 from drills.made_up import VIP, Namespace
-from fournines.drills.model import groups as group_names
+from fournines.drills.checkers import majorities as group_names
 from fournines.drills.observe.environment import mounts_of, resources_of
 from fournines.drills.observe.quorum_groups import majorities_of
 from fournines.drills.observe.sampling import Session
