@@ -1,11 +1,48 @@
-"""Verdicts: true, false or unknown, with their evidence."""
+"""Verdicts: true, false or unknown, with their evidence. Also the time to full redundancy."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import asdict, dataclass
+from dataclasses import dataclass
+from enum import Enum, auto
+from typing import Annotated, TypeAlias
 
-from fournines.drills.model.json_fields import Data, items
+from pydantic import PlainSerializer, PlainValidator
+
+from fournines.drills.model.settings import CONNECTION, IMAGES, OBJECTS, SQL_BANK, TASKS
+from fournines.drills.model.stored import Bound, dump
+
+
+def word(truth: bool | None) -> str:
+    """The verdict as it is written in JSON."""
+    return "unknown" if truth is None else "true" if truth else "false"
+
+
+def _truth_of(written: object) -> bool | None:
+    """The inverse of ``word``. Raises ValueError for anything else, which must not pass for unknown."""
+    for truth in (True, False, None):
+        if written == word(truth):
+            return truth
+    raise ValueError("it is neither true, false nor unknown")
+
+
+Truth: TypeAlias = Annotated[bool | None, PlainValidator(_truth_of), PlainSerializer(word)]
+
+
+class Topic(Enum):
+    """What a check is about."""
+
+    JOBS = auto()
+    TENANT = auto()    # a task, the open connection, or the removal of the run's resources
+    COMMAND = auto()   # that of --during
+    STORED = auto()    # the bank's tables and the uploads
+    OTHER = auto()
+
+
+NOTHING_LEFT = "everything that the run created is deleted"
+# A check's question is its only key in verdict.json, so its beginning is part of the stored format.
+_TOPICS = {Topic.JOBS: ("jobs ",), Topic.TENANT: (*TASKS, f"{CONNECTION} stays", NOTHING_LEFT),
+           Topic.COMMAND: ("`",), Topic.STORED: (SQL_BANK, IMAGES, OBJECTS)}
 
 
 @dataclass(frozen=True, slots=True)
@@ -14,7 +51,7 @@ class Verdict:
 
     question: str
     """The statement that was checked."""
-    truth: bool | None
+    truth: Truth
     """None if it is unknown."""
     because: str
     """The reason."""
@@ -22,34 +59,38 @@ class Verdict:
     on_return: bool = False
     """Whether it counts for the result of the return, and not for that of the fault."""
 
+    @property
+    def topic(self) -> Topic:
+        for topic, beginnings in _TOPICS.items():
+            if self.question.startswith(beginnings):
+                return topic
+        return Topic.OTHER
+
     def as_data(self) -> dict[str, object]:
-        """Plain data for ``verdict.json``."""
-        return {**asdict(self), "truth": word(self.truth)}
+        """Plain data for ``--json``."""
+        return dump(self)
 
 
-def word(truth: bool | None) -> str:
-    """The verdict as it is written in JSON."""
-    return "unknown" if truth is None else "true" if truth else "false"
+@dataclass(frozen=True, slots=True)
+class Redundancy:
+    """Bounds of the time from the fault to full redundancy."""
 
-
-def truth_of(written: object) -> bool | None:
-    """The inverse of ``word``. Raises ValueError for anything else, which must not pass for unknown."""
-    for truth in (True, False, None):
-        if written == word(truth):
-            return truth
-    raise ValueError(f"{written!r} is neither true, false nor unknown")
-
-
-def from_data(data: Data) -> Verdict:
-    """The inverse of ``as_data``. Raises KeyError, TypeError or ValueError for other data."""
-    return Verdict(str(data["question"]), truth_of(data["truth"]), str(data["because"]),
-                   tuple(map(str, items(data, "evidence"))), data.get("on_return") is True)
+    lower_s: Bound
+    """When a check last failed. 0 if none did."""
+    upper_s: Bound
+    """When all checks passed. Infinite if they never did."""
+    after_undo_s: Bound
+    """The upper bound, counted from the undo."""
+    last: str = ""
+    """The check that failed longest."""
 
 
 def worst(truths: Iterable[bool | None]) -> bool | None:
     """False before unknown before true."""
     given = set(truths)
-    return False if False in given else None if None in given else True
+    if False in given:
+        return False
+    return None if None in given else True
 
 
 def merge(question: str, verdicts: Iterable[Verdict]) -> Verdict:
