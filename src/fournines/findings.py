@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from dataclasses import dataclass
 from enum import StrEnum
 
@@ -62,12 +62,6 @@ class Finding:
         """Plain data for ``--json``."""
         return {"severity": self.severity, "summary": self.summary, "remedy": self.remedy,
                 "detail": self.detail, "where": str(self.where)}
-
-
-def finding_from_data(data: Mapping[str, object]) -> Finding:
-    """The inverse of ``as_data``, with the location as text. Raises KeyError or ValueError for other data."""
-    return Finding(Severity(str(data["severity"])), str(data["summary"]), str(data["remedy"]),
-                   str(data["detail"]), str(data["where"]))
 
 
 def worst_first(findings: Iterable[Finding]) -> tuple[Finding, ...]:
