@@ -52,7 +52,7 @@ class Part:
     files: Mapping[str, str] = field(default_factory=dict)
     """Texts by path. Those in ``{root}/bin`` are programs."""
     commands: tuple[Names, ...] = ()
-    """What root runs last. They must be safe to repeat."""
+    """What root runs last. They must be safe to repeat, and keep files in /etc that the operator may edit."""
     extends: str = ""
     """For a plugin, which has no user: the service that loads it."""
 

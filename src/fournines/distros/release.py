@@ -17,7 +17,7 @@ Options: TypeAlias = Mapping[tuple[str, str], str]
 
 @dataclass(frozen=True, slots=True)
 class Release:
-    """Layers read it as ``site.release``."""
+    """Layers read it as ``site.release``. What concerns one service comes from its folder: see services.py."""
 
     name: str
     """The value of ``release`` in a cluster file: ``2025.1``."""
@@ -25,13 +25,13 @@ class Release:
     """The list in options.json against which ``config`` is checked: ``Epoxy``."""
     oslo_messaging: tuple[int, int]
     """The version of oslo.messaging."""
-    services: Mapping[str, Names]
+    services: Mapping[str, Names] = field(default_factory=dict)
     """The supported services, each with the packages to install for it. A variant is ``service.layer``."""
-    packages: Mapping[str, Names]
+    packages: Mapping[str, Names] = field(default_factory=dict)
     """The packages to install for its other parts, such as the agents of a compute."""
-    wsgi: Mapping[str, Mapping[str, str]]
+    wsgi: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
     """For each WSGI application, the options with which uWSGI loads it."""
-    paths: Mapping[str, str]
+    paths: Mapping[str, str] = field(default_factory=dict)
     """The data files that services need, and the programs that are not in ``programs``."""
     programs: str = _SYSTEM_PROGRAMS
     """The directory of its programs."""
@@ -101,8 +101,3 @@ class Release:
         search = ("/usr/bin/env", f"PATH={programs}:/usr/sbin:/usr/bin")
         return (*(() if self.programs == _SYSTEM_PROGRAMS else search), self.paths.get(program, program),
                 *arguments)
-
-
-def wsgi_files(scripts: Mapping[str, str]) -> dict[str, Mapping[str, str]]:
-    """``Release.wsgi`` for applications that are script files."""
-    return {name: {"wsgi-file": script} for name, script in scripts.items()}

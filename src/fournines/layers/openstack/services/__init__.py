@@ -1,45 +1,23 @@
-"""The supported OpenStack services. ``SERVICES`` and ``VARIANTS`` are the only registration."""
+"""The supported OpenStack services, one folder each. registered.txt is the only registration."""
 
 from __future__ import annotations
 
 from dataclasses import replace
+from importlib import import_module
 
 from fournines.cluster.topology import Cluster
 from fournines.distros import PLATFORMS, Release
+from fournines.distros.services import MODULES
 from fournines.layers.openstack import settings
 from fournines.layers.openstack.service import ApiService
-from fournines.layers.openstack.services import (
-    aodh,
-    barbican,
-    ceilometer,
-    cinder,
-    designate,
-    glance,
-    gnocchi,
-    heat,
-    horizon,
-    keystone,
-    masakari,
-    neutron,
-    nova,
-    octavia,
-    placement,
-    swift,
-)
-from fournines.layers.openstack.services.ceilometer import agents as ceilometer_agents
-from fournines.layers.openstack.services.cinder import rbd as cinder_rbd
-from fournines.layers.openstack.services.glance import rbd as glance_rbd
-from fournines.layers.openstack.services.neutron import ovn as neutron_ovn
+
+_ALL: tuple[ApiService, ...] = tuple(import_module(f"{__name__}.{name}").SERVICE for name in MODULES)
 
 # In start order.
-SERVICES: tuple[ApiService, ...] = (keystone.SERVICE, glance.SERVICE, placement.SERVICE, cinder.SERVICE,
-                                    neutron.SERVICE, nova.SERVICE, swift.SERVICE, barbican.SERVICE,
-                                    designate.SERVICE, octavia.SERVICE,
-                                    heat.SERVICE, horizon.SERVICE, gnocchi.SERVICE, aodh.SERVICE,
-                                    ceilometer_agents.SERVICE, ceilometer.SERVICE, masakari.SERVICE)
+SERVICES = tuple(service for service in _ALL if not service.variant)
 
 # Each replaces the service of its name in clusters that have the first of its ``needs_layers``.
-VARIANTS: tuple[ApiService, ...] = (glance_rbd.SERVICE, cinder_rbd.SERVICE, neutron_ovn.SERVICE)
+VARIANTS = tuple(service for service in _ALL if service.variant)
 
 
 def descriptions(name: str) -> tuple[ApiService, ...]:
