@@ -32,6 +32,8 @@ HOST = "bookworm"   # the host's release; the others come from the same mirror
 RELEASES = (("Victoria", "11", "bullseye"), ("Zed", "12", "bookworm"), ("Epoxy", "13", "trixie"))
 MISSING = {"bullseye": {"masakari", "trove"}, "trixie": {"sahara"}}
 """Services that a Debian release does not package."""
+OWNERS = {*SERVICES, *(service.user for service in DEPLOYED if service.databases and service.endpoint)}
+"""The services that have options of their own: those that the audit knows, and the APIs that are deployed."""
 
 EXTRA_PACKAGES = ("python3-neutron-vpnaas", "python3-neutron-dynamic-routing", "python3-neutron-taas",
            "python3-networking-bagpipe", "python3-networking-bgpvpn", "python3-networking-l2gw",
@@ -95,7 +97,7 @@ def owner(distribution):
     name = distribution.lower().replace("_", "-").split(".")[0]
     name = {"openstack-heat": "heat", "ovn-octavia-provider": "octavia"}.get(name, name)
     return "neutron" if name.startswith(("neutron-", "networking-")) and name != "neutron-lib" \
-        else name if name in SERVICES else ""
+        else name if name in OWNERS else ""
 
 
 def normal(section):
@@ -127,7 +129,7 @@ def main(locked="", images=""):
                         bits = moved.get((of, normal(old_section), old), (0, ""))[0]
                         moved[of, normal(old_section), old] = (bits | 1 << number, f"{section} {option}")
             print(f"{release}: {len(listing['listed'])} lists of options", file=sys.stderr)
-    services = sorted({of for of, _, _ in known if of in SERVICES} - incomplete)
+    services = sorted({of for of, _, _ in known if of in OWNERS} - incomplete)
     kept, types = (each.parent / locked / each.name for each in (KEPT, TYPES))
     kept.write_text(written(releases, services, known, moved, sorted(login)), encoding="utf-8")
     types.write_text(written_types(listings), encoding="utf-8")

@@ -12,7 +12,6 @@ from xml.etree import ElementTree
 import pytest
 
 from fournines.blueprint import replies
-from fournines.blueprint.scripts import script
 from fournines.blueprint.snapshot import Snapshot, Unreadable
 from fournines.cluster.rules import advice
 from fournines.engine import graph
@@ -115,6 +114,10 @@ def test_each_controller_purges_in_its_own_hours(blueprint):
     assert "TimeoutStartSec=6600\n" in unit
 
 
+def test_nova_is_purged_last():
+    assert list(purge.PURGES)[-1] == "nova"
+
+
 def test_a_failed_purge_is_reported(blueprint):
     values = {node: {purge.RESULT: replies.stripped({"stdout": f"{result}\n"})}
               for node, result in zip(CONTROLLERS, ("success", "timeout", "success"), strict=True)}
@@ -131,7 +134,7 @@ def run_purge(folder, *services, **env):
     (folder / "runuser").chmod(0o755)
     (folder / "calls").touch()
     done = subprocess.run(["sh", "-s", *(services or ("glance", "nova"))],
-                          input=script("openstack", purge.SCRIPT).content,
+                          input=purge.program(tuple(purge.PURGES)).content,
                           cwd=folder, env={"PATH": f"{folder}:{os.defpath}", **env}, check=False)
     return done.returncode, (folder / "calls").read_text().splitlines()
 

@@ -55,9 +55,9 @@ def test_every_services_purge_succeeds_and_removes_old_rows(sandbox: Sandbox) ->
         sandbox.insert("octavia.load_balancer", id=name, provisioning_status=status, updated_at=updated,
                        operating_status="OFFLINE")
         sandbox.insert("octavia.vip", load_balancer_id=name)
-    said = sandbox.run("sh", "/source/fournines/on_node/openstack/purge_deleted_rows", *purge._SERVICES,
-                       env={"KEEP_DAYS": "90"})
-    assert [name for name in purge._SERVICES if f"{name}: purged" not in said] == []
+    sandbox.write("/tmp/purge", purge.program(tuple(purge.PURGES)).content.decode())
+    said = sandbox.run("sh", "/tmp/purge", *purge.PURGES, env={"KEEP_DAYS": "90"})
+    assert [name for name in purge.PURGES if f"{name}: purged" not in said] == []
     for table in ("nova.instances", "nova.shadow_instances", "cinder.backups"):
         assert sandbox.sql(f"SELECT id FROM {table}") == []
     assert sandbox.sql("SELECT id FROM octavia.load_balancer ORDER BY id") == [("recent",), ("used",)]

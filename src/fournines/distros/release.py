@@ -17,7 +17,7 @@ Options: TypeAlias = Mapping[tuple[str, str], str]
 
 @dataclass(frozen=True, slots=True)
 class Release:
-    """Layers read it as ``site.release``. What concerns one service comes from its folder: see services.py."""
+    """Layers read it as ``site.release``. services.py adds what concerns one service."""
 
     name: str
     """The value of ``release`` in a cluster file: ``2025.1``."""

@@ -16,10 +16,10 @@ from fournines.findings import Finding, Place
 from fournines.inventory.inputs import Inputs
 from fournines.inventory.notes import Topic
 from fournines.inventory.variables import Variables
+from fournines.layers.openstack.services import SERVICES as DEPLOYED
 
-SERVICES = ("keystone", "glance", "placement", "nova", "neutron", "cinder", "barbican", "designate",
-            "octavia", "heat", "horizon", "gnocchi", "aodh", "ceilometer", "masakari")
-"""Swift is not among them, because its rings are never guessed."""
+SERVICES = tuple(service.name for service in DEPLOYED if service.osa_groups)
+"""Those that are translated, in start order. Swift is not among them, because its rings are never guessed."""
 RELEASE = PLATFORMS[0].release.name
 """An import describes a new cloud, so it has the default release."""
 

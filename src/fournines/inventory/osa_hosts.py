@@ -14,19 +14,15 @@ from fournines.inventory.inputs import Inputs
 from fournines.inventory.notes import Topic
 from fournines.inventory.reading import files_below, inside, read_content
 from fournines.inventory.variables import Variable, Variables
+from fournines.layers.openstack.services import SERVICES
 
 # Group names are written with underscores. Older releases have hyphens in them.
 _ROLES = {"shared_infra": CONTROLLER, "identity": CONTROLLER, "os_infra": CONTROLLER, "compute": COMPUTE,
           "kvm_compute": COMPUTE, "qemu_compute": COMPUTE, "ceph_osd": STORAGE, "network_gateway": GATEWAY}
-_SERVICES = {"image": ("glance",), "os_infra": ("glance", "placement", "nova", "heat", "horizon"),
-             "storage_infra": ("cinder",), "compute_infra": ("placement", "nova"), "network": ("neutron",),
-             "network_infra": ("neutron",), "placement_infra": ("placement",), "dashboard": ("horizon",),
-             "orchestration": ("heat",), "octavia_infra": ("octavia",), "metrics": ("gnocchi",),
-             "metering_alarm": ("aodh",), "metering_infra": ("ceilometer",), "masakari_infra": ("masakari",),
-             "key_manager": ("barbican",), "dnsaas": ("designate",)}
+_SERVICES = {group: tuple(each.name for each in SERVICES if group in each.osa_groups)
+             for service in SERVICES for group in service.osa_groups}
 _ON_CONTROLLERS = (*_SERVICES, "haproxy", "load_balancer", "ceph_mon", "network_northd", "storage",
-                   "database",
-                   "mq", "memcaching", "coordination")
+                   "database", "mq", "memcaching", "coordination")
 _FOLLOW_SERVICES = ("metering_compute", "repo_infra", "operator")   # or exist only for containers
 _OTHER_SERVICES = {"reservation": "blazar", "mano": "tacker",
                    "rating": "cloudkitty", "swift_proxy": "swift", "skyline_dashboard": "skyline"}

@@ -1,4 +1,4 @@
-"""ApiService: the description of one OpenStack service. Each service has one file beside this one."""
+"""ApiService: the description of one OpenStack service. Each service has a folder in ``services``."""
 
 from __future__ import annotations
 
@@ -155,6 +155,18 @@ class ApiRecords:
 
 
 @dataclass(frozen=True, slots=True)
+class Purge:
+    """How the daily timer removes a service's deleted rows."""
+
+    shell: str
+    """Commands for on_node/openstack/purge_deleted_rows, which describes what they can use."""
+    needs_period: bool = True
+    """False if it removes only what has expired by the service's own settings."""
+    position: int = 0
+    """Services are purged in this order, and then in start order. The time may run out before the last."""
+
+
+@dataclass(frozen=True, slots=True)
 class ApiService:
     """One service. The cluster file's schema, listeners, accounts, drills, the lab's packages and the
     reference page are all derived from these values."""
@@ -268,6 +280,11 @@ class ApiService:
     further_rbd: tuple[RbdClient, ...] = ()
     """The Ceph users of its daemons that must not share the key of ``rbd``."""
     agent_user: AgentUser | None = None
+    purge: Purge | None = None
+    """None if it keeps no deleted rows."""
+    osa_groups: tuple[str, ...] = ()
+    """OpenStack-Ansible's host groups that deploy it, with underscores and without ``_hosts``. Without any,
+    ``init --from-inventory`` leaves it out, whichever tool wrote the inventory."""
 
     def __post_init__(self) -> None:
         listing = [each.release for each in PLATFORMS if self.key in each.release.services]

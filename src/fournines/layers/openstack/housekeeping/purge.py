@@ -15,7 +15,7 @@ from fournines.blueprint.files import NodeFile
 from fournines.blueprint.preconditions import precondition
 from fournines.blueprint.predicate import Fact, OnEvery, Test
 from fournines.blueprint.requests import ReadFile, RemoveFile, Run
-from fournines.blueprint.scripts import script
+from fournines.blueprint.scripts import source
 from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Gate, On, Service, Step, restart_of
 from fournines.blueprint.unit_active import active
@@ -23,6 +23,7 @@ from fournines.findings import Severity
 from fournines.formats import systemd
 from fournines.layers.common.layer import Site
 from fournines.layers.openstack import procedures, settings, units
+from fournines.layers.openstack.services import SERVICES
 
 UNIT, TIMER = "fournines-purge.service", "fournines-purge.timer"
 SCRIPT = "/usr/lib/fournines/purge_deleted_rows"
@@ -31,8 +32,9 @@ OWN_FILE = "/etc/default/fournines-purge"
 """Where sites have set the period by hand. It counts on that controller until the cluster file has one."""
 _KEY = "layers.api.keep_deleted_days"
 _NO_OWN_FILE = Fact(OWN_PERIOD, "exists", desired=False)
-# Nova is last, because its first run may use up the time. It commits in batches, and the next run continues.
-_SERVICES = ("keystone", "glance", "cinder", "heat", "masakari", "aodh", "barbican", "octavia", "nova")
+PURGES = dict(sorted(((service.name, service.purge) for service in SERVICES if service.purge),
+                     key=lambda item: item[1].position))
+"""By service, in the order in which they run."""
 _TURN_HOURS = 2
 
 
@@ -43,6 +45,15 @@ class OwnPeriod:
     exists: bool
     days: int
     """0 if it sets none."""
+
+
+def program(names: tuple[str, ...]) -> NodeFile:
+    """The script, with the commands of these services."""
+    commands = "".join(f"    {name}) {PURGES[name].shell} ;;\n" for name in names)
+    expiring = "".join(f"    :{name}) ;;\n" for name in names if not PURGES[name].needs_period)
+    text = source("openstack", "purge_deleted_rows")
+    text = text.replace("    # COMMANDS\n", commands).replace("    # WITHOUT A PERIOD\n", expiring)
+    return NodeFile(SCRIPT, text.encode(), 0o755)
 
 
 def _unit(site: Site, names: tuple[str, ...], days: int) -> NodeFile:
@@ -91,8 +102,8 @@ def contribute(site: Site) -> Contribution:
     if not site.release.purges or settings.is_active_passive(cluster):
         return Contribution()
     spec = settings.spec_of(cluster)
-    shared = (script("openstack", SCRIPT),
-              _unit(site, tuple(name for name in _SERVICES if name in spec.services), spec.keep_deleted_days))
+    names = tuple(name for name in PURGES if name in spec.services)
+    shared = (program(names), _unit(site, names, spec.keep_deleted_days))
     takeover = _takeover(nodes, spec.keep_deleted_days)
     result = Run(("systemctl", "show", "-P", "Result", UNIT), timeout_s=10.0)
     return Contribution(

@@ -16,7 +16,7 @@ from fournines.formats import ini, systemd
 from fournines.layers.common import backends, oslo
 from fournines.layers.common.layer import Site
 from fournines.layers.openstack import settings, units, uwsgi
-from fournines.layers.openstack.service import ApiService, Database, Endpoint
+from fournines.layers.openstack.service import ApiService, Database, Endpoint, Purge
 from fournines.layers.openstack.services import gnocchi, heat
 
 UNIT = "aodh-api.service"
@@ -108,4 +108,7 @@ SERVICE = ApiService(
     databases=(Database("aodh", (Run(("aodh-dbsync",), user="aodh", timeout_s=600.0),),
                         "storage/sqlalchemy/alembic/versions"),),
     endpoint=Endpoint("alarming", "OpenStack Alarming"), identity_secret=IDENTITY_SECRET, administrator=True,
-    keeps_user=True, client_certificate=True, synthetic_path=_ALARMS, listing=_ALARMS)
+    keeps_user=True, client_certificate=True, synthetic_path=_ALARMS, listing=_ALARMS,
+    # It does nothing unless [database] alarm_history_time_to_live is set.
+    purge=Purge("runuser -u aodh -- aodh-expirer", needs_period=False, position=1),
+    osa_groups=("metering_alarm",))

@@ -15,7 +15,7 @@ from fournines.formats.document import notice
 from fournines.layers.common import oslo
 from fournines.layers.common.layer import Site
 from fournines.layers.openstack import settings, units, uwsgi
-from fournines.layers.openstack.service import ApiService, Database, Endpoint
+from fournines.layers.openstack.service import ApiService, Database, Endpoint, Purge
 
 UNIT = "barbican-api.service"
 CONFIG, UWSGI = "/etc/barbican/barbican.conf", "/etc/barbican/fournines-uwsgi.ini"
@@ -68,4 +68,6 @@ SERVICE = ApiService(
     endpoint=Endpoint("key-manager", "OpenStack Key Manager"),
     identity_secret=oslo.identity_secret("barbican"),
     secrets=(SecretNeed(MASTER_KEY, SecretKind.FERNET_KEYS),), synthetic_path=_SECRETS, listing=_SECRETS,
-    jobs=("secret",))
+    jobs=("secret",),
+    purge=Purge('manage db clean --min-days="$days"', position=2),
+    osa_groups=("key_manager",))

@@ -114,4 +114,5 @@ SERVICE = ApiService(
     companions=(CENTRAL_UNIT, WATCHDOG_UNIT), background=(WATCHDOG_UNIT,), probes=_probes,
     invariants=_invariants, needs_layers=("etcd", "messaging"), needs_services=("gnocchi",),
     agent_user=AgentUser(oslo.COMPUTE_AGENT_USER, ("reader",)),
-    identity_secret=IDENTITY_SECRET, keeps_user=True, administrator=True, client_certificate=True)
+    identity_secret=IDENTITY_SECRET, keeps_user=True, administrator=True, client_certificate=True,
+    osa_groups=("metering_infra",))

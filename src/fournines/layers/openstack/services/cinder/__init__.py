@@ -9,7 +9,7 @@ from fournines.formats import ini
 from fournines.layers.common.layer import Site
 from fournines.layers.common.oslo import Section
 from fournines.layers.openstack import settings, units, uwsgi
-from fournines.layers.openstack.service import ApiService, Database, Endpoint, Registry
+from fournines.layers.openstack.service import ApiService, Database, Endpoint, Purge, Registry
 
 UNIT = "cinder-api.service"
 CONFIG, UWSGI = "/etc/cinder/cinder.conf", "/etc/cinder/fournines-uwsgi.ini"
@@ -62,4 +62,6 @@ SERVICE = ApiService(
                         "db/migrations/versions"),),
     migrate_data=Run(("cinder-manage", "db", "online_data_migrations"), user="cinder", timeout_s=3600.0),
     files=files, wsgi=CINDER_WSGI, identity_secret=IDENTITY_SECRET,
-    listing="/v3/volumes?limit=1", can_return=True)
+    listing="/v3/volumes?limit=1", can_return=True,
+    purge=Purge('manage db purge "$days"'),
+    osa_groups=("storage_infra",))

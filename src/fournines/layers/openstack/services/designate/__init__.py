@@ -143,4 +143,5 @@ SERVICE = ApiService(
     endpoint=Endpoint("dns", "OpenStack DNS"), identity_secret=oslo.identity_secret("designate"),
     synthetic_path=_ZONES, listing=_ZONES, records=_records, ports=bind.ports, probes=bind.probes,
     invariants=bind.invariants,
-    resources=(resources.ZONE,), jobs=("dns-record",), work=WORK)
+    resources=(resources.ZONE,), jobs=("dns-record",), work=WORK,
+    osa_groups=("dnsaas",))

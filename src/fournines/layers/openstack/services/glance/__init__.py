@@ -19,7 +19,7 @@ from fournines.layers.common import oslo
 from fournines.layers.common.layer import Site
 from fournines.layers.common.oslo import Section
 from fournines.layers.openstack import scratch, settings, units, uwsgi
-from fournines.layers.openstack.service import ApiService, Database, Endpoint
+from fournines.layers.openstack.service import ApiService, Database, Endpoint, Purge
 from fournines.layers.openstack.services.glance.work import WORK
 from fournines.layers.openstack.tenant_work import resources
 
@@ -145,4 +145,7 @@ SERVICE = ApiService(
     files=files, store=_store, listing="/v2/images?limit=1",
     directories=tuple(NodeDirectory(directory, 0o750, "glance", "glance") for directory in (STAGING, TASKS)),
     identity_secret=IDENTITY_SECRET, can_return=True, adapt=with_server,
-    resources=(resources.IMAGE,), jobs=("image",), work=WORK)
+    resources=(resources.IMAGE,), jobs=("image",), work=WORK,
+    # Glance keeps the IDs of deleted images, so that none can be reused (OSSN-0075).
+    purge=Purge('manage db purge --age_in_days="$days" --max_rows=-1'),
+    osa_groups=("image", "os_infra"))

@@ -101,4 +101,5 @@ SERVICE = ApiService(
                         "indexer/alembic/versions"),),
     endpoint=Endpoint("metric", "Gnocchi"), identity_secret=IDENTITY_SECRET, rbd=CEPH_USER,
     directories=(NodeDirectory(POLICY_DIRECTORY),),
-    client_certificate=True, synthetic_path=_POLICIES, listing=_POLICIES, has_upgrade_check=False)
+    client_certificate=True, synthetic_path=_POLICIES, listing=_POLICIES, has_upgrade_check=False,
+    osa_groups=("metrics",))

@@ -167,4 +167,5 @@ SERVICE = ApiService(
     wsgi=HORIZON_WSGI, uses_broker=False, secrets=(SecretNeed(KEY_SECRET, SecretKind.PASSWORD),),
     databases=(Database("horizon", (_MIGRATE,), "contrib/sessions/migrations", package="django"),),
     check_path=LOGIN_PAGE, synthetic_path=LOGIN_PAGE, headers={"Cookie": "sessionid=syntheticcheck"},
-    listing="/api/keystone/svc-catalog/", has_upgrade_check=False, can_return=True)
+    listing="/api/keystone/svc-catalog/", has_upgrade_check=False, can_return=True,
+    osa_groups=("dashboard", "os_infra"))

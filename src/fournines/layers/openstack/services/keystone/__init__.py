@@ -18,7 +18,7 @@ from fournines.distros import Patch
 from fournines.formats import ini
 from fournines.layers.common.layer import Site
 from fournines.layers.openstack import settings, units, uwsgi
-from fournines.layers.openstack.service import ApiService, Database, Endpoint
+from fournines.layers.openstack.service import ApiService, Database, Endpoint, Purge
 from fournines.layers.openstack.services.keystone import ldap, openid
 
 UNIT = "keystone.service"
@@ -125,4 +125,6 @@ SERVICE = ApiService(
     secrets=(SecretNeed(FERNET_SECRET, SecretKind.FERNET_KEYS),
              SecretNeed(CREDENTIAL_SECRET, SecretKind.FERNET_KEYS)),
     can_return=True, adapt=_with_logins,
-    records=lambda site: (*ldap.records(site, (restart_of("api", UNIT),)), *openid.records(site)))
+    records=lambda site: (*ldap.records(site, (restart_of("api", UNIT),)), *openid.records(site)),
+    purge=Purge("manage trust_flush", needs_period=False),
+    osa_groups=("identity",))

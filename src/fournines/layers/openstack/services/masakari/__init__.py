@@ -14,7 +14,7 @@ from fournines.formats import ini
 from fournines.layers.common import backends, oslo
 from fournines.layers.common.layer import Site
 from fournines.layers.openstack import settings, units, uwsgi
-from fournines.layers.openstack.service import ApiService, Database, Endpoint
+from fournines.layers.openstack.service import ApiService, Database, Endpoint, Purge
 
 UNIT, ENGINE_UNIT = "masakari-api.service", "masakari-engine.service"
 CONFIG, UWSGI = "/etc/masakari/masakari.conf", "/etc/masakari/fournines-uwsgi.ini"
@@ -99,4 +99,6 @@ SERVICE = ApiService(
     needs_layers=("messaging",), needs_services=("nova",), check_path="/", admin_check="/v1/segments?limit=1",
     databases=(Database("masakari", (_SYNC,), "db/sqlalchemy/migrations/versions"),),
     administrator=True, moves_instances=True, identity_secret=IDENTITY_SECRET,
-    endpoint=Endpoint("instance-ha", "OpenStack Instance HA", "/v1"))
+    endpoint=Endpoint("instance-ha", "OpenStack Instance HA", "/v1"),
+    purge=Purge('manage db purge --age_in_days="$days" --max_rows=-1'),
+    osa_groups=("masakari_infra",))

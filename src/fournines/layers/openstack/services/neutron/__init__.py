@@ -92,4 +92,5 @@ SERVICE = ApiService(
     files=files, wsgi=NEUTRON_WSGI,
     identity_secret=IDENTITY_SECRET, listing="/v2.0/networks?limit=1", can_return=True,
     config_arguments=ARGUMENTS,
-    jobs=("network",))
+    jobs=("network",),
+    osa_groups=("network", "network_infra"))

@@ -19,7 +19,15 @@ from fournines.formats import ini
 from fournines.layers.common import backends, oslo, service_registry, tls
 from fournines.layers.common.layer import Site
 from fournines.layers.openstack import settings, units, uwsgi
-from fournines.layers.openstack.service import ApiRecords, ApiService, Database, Endpoint, Frontend, Registry
+from fournines.layers.openstack.service import (
+    ApiRecords,
+    ApiService,
+    Database,
+    Endpoint,
+    Frontend,
+    Purge,
+    Registry,
+)
 from fournines.layers.openstack.services import keystone
 from fournines.layers.openstack.services.nova import compute_user, flavors
 from fournines.layers.openstack.services.nova import work as nova_work
@@ -160,6 +168,13 @@ def _records(site: Site) -> tuple[ApiRecords, ...]:
 _SYNC, _CELL_REVISIONS = _as_nova("nova-manage", "db", "sync"), "db/main/migrations/versions"
 _MICROVERSION = {"OpenStack-API-Version": "compute 2.53"}
 
+# It is last, because its first run may use up the time. It commits in batches, and the next run continues.
+# The status 1 means that rows were archived, and 3 that there were none to purge.
+_PURGE = Purge("""\
+manage db archive_deleted_rows --all-cells --until-complete --task-log --sleep=1 --before="$before" ||
+        [ $? = 1 ] || return
+    manage db purge --all-cells --before="$before" || [ $? = 3 ]""", position=9)
+
 SERVICE = ApiService(
     name="nova", unit=UNIT, agent="", port=PORT, config=CONFIG, files=files,
     hosts=Registry("api.former hosts in nova", "/v2.1/os-services", "services", ("host",)), wsgi=API_WSGI,
@@ -191,4 +206,6 @@ SERVICE = ApiService(
         Registry(service_registry.HYPERVISORS, "/v2.1/os-hypervisors", "hypervisors",
                  ("", "hypervisor_hostname", "state", "status"), headers=_MICROVERSION)),
     pins_rpc=(UNIT, CONDUCTOR_UNIT, SCHEDULER_UNIT),
-    resources=(resources.SERVER,), jobs=("server",), work=nova_work.WORK)
+    resources=(resources.SERVER,), jobs=("server",), work=nova_work.WORK,
+    purge=_PURGE,
+    osa_groups=("compute_infra", "os_infra"))

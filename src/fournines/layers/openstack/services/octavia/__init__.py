@@ -17,7 +17,7 @@ from fournines.formats import ini, systemd
 from fournines.layers.common import backends, oslo
 from fournines.layers.common.layer import Site
 from fournines.layers.openstack import drain, settings, units, uwsgi
-from fournines.layers.openstack.service import ApiService, Database, Endpoint
+from fournines.layers.openstack.service import ApiService, Database, Endpoint, Purge
 from fournines.layers.openstack.services import neutron
 from fournines.layers.openstack.services.octavia.work import WORK
 from fournines.layers.openstack.tenant_work import resources
@@ -90,6 +90,14 @@ def _config(site: Site, node: Node) -> ini.Document:
     })
 
 
+# Its only command for this is a daemon.
+_PURGE = Purge("""\
+runuser -u octavia -- env OS_HOUSE_KEEPING__LOAD_BALANCER_EXPIRY_AGE=$((days * 86400)) python3 -Ic '
+from octavia.common import service
+service.prepare_service(["octavia-housekeeping"])
+from octavia.controller.housekeeping import house_keeping
+house_keeping.DatabaseCleanup().cleanup_load_balancers()'""", position=2)
+
 SERVICE = ApiService(
     name="octavia", unit=UNIT, agent="", port=PORT, config=CONFIG, files=files, on_demand=True,
     wsgi=OCTAVIA_WSGI, companions=(AGENT_UNIT,), needs_layers=("ovn",), needs_services=("neutron",),
@@ -98,4 +106,6 @@ SERVICE = ApiService(
     endpoint=Endpoint("load-balancer", "OpenStack Load Balancing"), identity_secret=IDENTITY_SECRET,
     administrator=True, client_certificate=True, check_path="/", synthetic_path=_LOAD_BALANCERS,
     listing=_LOAD_BALANCERS,
-    resources=(resources.LOAD_BALANCER,), jobs=("load-balancer",), work=WORK)
+    resources=(resources.LOAD_BALANCER,), jobs=("load-balancer",), work=WORK,
+    purge=_PURGE,
+    osa_groups=("octavia_infra",))

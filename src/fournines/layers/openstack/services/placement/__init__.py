@@ -50,4 +50,5 @@ SERVICE = ApiService(
                      timeout_s=3600.0),
     endpoint=Endpoint("placement", "OpenStack Placement"), identity_secret=IDENTITY_SECRET,
     check_path="/", synthetic_path=_USAGES, listing=_USAGES,
-    headers={"OpenStack-API-Version": "placement 1.9"}, can_return=True)
+    headers={"OpenStack-API-Version": "placement 1.9"}, can_return=True,
+    osa_groups=("placement_infra", "compute_infra", "os_infra"))
