@@ -14,7 +14,15 @@ from fournines.formats import ini
 from fournines.layers.common import oslo
 from fournines.layers.common.layer import Site
 from fournines.layers.openstack import settings, units, uwsgi
-from fournines.layers.openstack.service import ApiService, Database, Domain, Endpoint, Frontend, Registry
+from fournines.layers.openstack.service import (
+    ApiService,
+    Database,
+    Domain,
+    Endpoint,
+    Frontend,
+    Purge,
+    Registry,
+)
 from fournines.layers.openstack.services.heat.work import WORK
 from fournines.layers.openstack.tenant_work import resources
 
@@ -118,4 +126,6 @@ SERVICE = ApiService(
     secrets=(SecretNeed(KEY_SECRET, SecretKind.PASSWORD),), synthetic_path=_STACKS, listing=_STACKS,
     registries=(Registry("api.heat_services", "/v1/{project}/services", "services",
                          ("binary", "host", "status"), programs=("heat-engine",)),),
-    resources=(resources.STACK,), jobs=("stack",), work=WORK)
+    resources=(resources.STACK,), jobs=("stack",), work=WORK,
+    purge=Purge('manage purge_deleted "$days"'),
+    osa_groups=("orchestration", "os_infra"))
