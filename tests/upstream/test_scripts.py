@@ -12,7 +12,7 @@ from fournines.on_node.openstack import host_records
 from upstream.sandbox import Sandbox
 
 COVERS = ("on_node/drills/node_rpc.py", "on_node/openstack/host_records.py",
-          "on_node/openstack/api_records.py",
+          "on_node/openstack/api_records.py", "layers/openstack/services/octavia/__init__.py",
           "on_node/openstack/identity_records.py", "on_node/openstack/purge_deleted_rows",
           "on_node/nova_compute/compute_id.py", "on_node/openstack/load_config.py")
 LONG_AGO = "2020-01-01"
