@@ -16,6 +16,7 @@ class Patch(StrEnum):
     KEYSTONE = "keystone"   # on_node/zed/keystone_wsgi.py
     RABBITMQ = "rabbitmq"   # on_node/zed/rabbitmq_code.erl, _commit.erl and _leaders.erl
     CEILOMETER = "ceilometer"       # on_node/openstack/ceilometer_polling.py
+    DESIGNATE = "designate"         # on_node/openstack/designate_central.py
     NOVA_COMPUTE = "nova-compute"   # on_node/nova_compute/nova_compute.py
     OCTAVIA = "octavia"             # on_node/openstack/octavia_providers.py
 

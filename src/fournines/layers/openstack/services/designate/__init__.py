@@ -14,6 +14,7 @@ from fournines.blueprint.requests import Run
 from fournines.blueprint.scripts import launcher, script
 from fournines.blueprint.steps import restart_of
 from fournines.cluster.topology import Cluster, Node
+from fournines.distros import Patch
 from fournines.formats import ini
 from fournines.formats.document import notice
 from fournines.layers.common import oslo
@@ -57,9 +58,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
 
 
 def _central_launcher(site: Site) -> tuple[NodeFile, ...]:
-    """Later versions need none."""
-    wheels = site.release.environment
-    is_needed = wheels and wheels.wheel("designate").version.startswith("22.")
+    is_needed = Patch.DESIGNATE in site.release.patches
     return (launcher("openstack", site.release.program("designate-central")),) if is_needed else ()
 
 
