@@ -21,6 +21,7 @@ from fournines.distros import Patch
 from fournines.formats import ini, systemd
 from fournines.formats.document import notice
 from fournines.layers.common import oslo
+from fournines.layers.common.daemon_unit import daemon_unit
 from fournines.layers.common.layer import Site
 from fournines.layers.openstack import settings, units
 from fournines.layers.openstack.service import AgentUser, ApiService
@@ -50,8 +51,10 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
                              (patched[0].path if patched else polling, config,
                               "--polling-namespaces", "central")),
         script("openstack", WATCHDOG),
-        units.companion_file(site, WATCHDOG_UNIT, "root", "Restarts a central agent that has left its group",
-                             (WATCHDOG, CENTRAL_UNIT), service="ceilometer"),
+        # A shell script cannot feed systemd's watchdog. An upgrade reads a unit's release from its paths.
+        daemon_unit(site, WATCHDOG_UNIT, "Restarts a central agent that has left its group",
+                    (WATCHDOG, CENTRAL_UNIT),
+                    further={"WatchdogSec": 0, **site.release.unit_settings_of("ceilometer")}),
     )
 
 
