@@ -17,9 +17,9 @@ from fournines.operations import repair
 from layers.openstack.optional import cloud, content
 from upstream.sandbox import SOCKET
 
-COVERS = ("layers/openstack/services/cinder/work.py", "layers/openstack/services/designate/work.py",
-          "layers/openstack/services/glance/work.py", "layers/openstack/services/heat/work.py",
-          "layers/openstack/services/neutron/work.py", "layers/openstack/services/nova/work.py",
+COVERS = ("layers/openstack/services/cinder/work.py", "layers/openstack/services/designate/__init__.py",
+          "layers/openstack/services/glance/__init__.py", "layers/openstack/services/heat/work.py",
+          "layers/openstack/services/neutron/ovn.py", "layers/openstack/services/nova/work.py",
           "layers/openstack/services/octavia/work.py", "layers/openstack/tenant_work/",
           "on_node/openstack/work_watchdog.py",
           "on_node/openstack/heat_stacks.py")

@@ -16,7 +16,7 @@ from fournines.engine.observe import consulted
 from fournines.errors import ClusterFileError
 from fournines.layers.common import remote_nodes
 from fournines.layers.common.departure import Departure
-from fournines.layers.pacemaker_remote import departure
+from fournines.layers.pacemaker_remote import prepare_departure
 from fournines.operations import staging
 from fournines.operations.context import open_cluster
 from fournines.operations.nodes import maintenance
@@ -157,7 +157,7 @@ def test_a_resume_ends_the_recovery_before_nova_may_start(context):
 @pytest.mark.parametrize("returns", [True, False])
 def test_a_compute_departs_only_when_no_recovery_is_due(context, returns):
     site = context.site
-    work = departure.prepare(site, Departure(site.cluster, ("cmp2", "sto1"), site.controllers, returns))
+    work = prepare_departure(site, Departure(site.cluster, ("cmp2", "sto1"), site.controllers, returns))
     assert [each.name for each in work.requires] == ["no recovery of cmp2 is due"]
     assert work.steps[-1].name == "instances: disconnect Pacemaker from cmp2"
 

@@ -11,9 +11,11 @@ from fournines.blueprint.contribution import (
     Spread,
     SqlAccount,
 )
+from fournines.blueprint.operation import Work
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
 from fournines.layers.common.availability import ModelService, on_controllers
+from fournines.layers.common.departure import Departure
 from fournines.layers.common.layer import Layer, Site
 from fournines.layers.common.lifecycle import Below, Forget, Lifecycle, Skip, Stop, Upgrade
 from fournines.layers.mariadb import artifacts, backup, encryption, foreign_data, health, ports, procedures
@@ -66,13 +68,20 @@ def _availability(cluster: Cluster, below: Below) -> list[ModelService]:
     return [on_controllers(cluster, "database", "the database")]
 
 
-def _lifecycle() -> Lifecycle:
-    from fournines.layers.mariadb import departure
+def _forget(site: Site, departure: Departure) -> Work:
+    """Require a primary component without the departing members. Galera keeps no list of members, so there
+    is nothing to forget. A joining node gets a state transfer."""
+    members = departure.split(departure.before.controllers)
+    if not members.leaving or site.cluster.pattern("database") == "active-passive":
+        return Work()
+    return Work(requires=(members.majority("the database", health.SERVING),))
 
+
+def _lifecycle() -> Lifecycle:
     return Lifecycle(
         drain=Skip("the load balancer or Pacemaker moves the writer"),
         resume=Skip("the writer does not move back"),
-        depart={Forget.MEMBERS: departure.forget},
+        depart={Forget.MEMBERS: _forget},
         stop=Stop(),
         restore=Skip("its dataset is enough"),
         upgrade=Upgrade(stop_first=True),

@@ -8,6 +8,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from fournines.blueprint.contribution import Contribution, Exchange, SecretKind, SecretNeed
+from fournines.blueprint.operation import Work
 from fournines.blueprint.predicate import Answers, Fact
 from fournines.blueprint.requests import Run
 from fournines.blueprint.resources import Primitive, Resources, operations
@@ -15,6 +16,7 @@ from fournines.blueprint.steps import Gate, On, Service, Step, files_of, restart
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
 from fournines.layers.common import remote_nodes
+from fournines.layers.common.departure import Departure
 from fournines.layers.common.layer import Layer, Site
 from fournines.layers.common.lifecycle import Drain, Lifecycle, Prepare, Resume, Skip, Stop, Upgrade
 from fournines.layers.pacemaker_remote import artifacts, health, local_disks, maintenance, ports, rules
@@ -66,13 +68,21 @@ def _contribute(site: Site) -> Contribution:
         invariants=(*health.invariants(site), *local_disks.invariants(site)), members=(health.members(site),))
 
 
-def _lifecycle() -> Lifecycle:
-    from fournines.layers.pacemaker_remote import departure
+def prepare_departure(site: Site, departure: Departure) -> Work:
+    """A removed compute is not fenced when it stops, and a reinstalled one not while it is deployed.
+    The apply that follows changes Pacemaker and Masakari's segment."""
+    settle = maintenance.end_recovery if departure.returns else maintenance.no_recovery_due
+    work = Work()
+    for node in departure.split(departure.before.remote_nodes).names:
+        work = work.then(settle(site, node)).then(maintenance.disconnect(site, node))
+    return work
 
+
+def _lifecycle() -> Lifecycle:
     return Lifecycle(
         drain={Drain.PACEMAKER: maintenance.drain},
         resume={Resume.RECOVERY: maintenance.resume},
-        depart={Prepare.INSTANCES: departure.prepare},
+        depart={Prepare.INSTANCES: prepare_departure},
         stop=Stop(),
         restore=Skip("Masakari's records are in the databases"),
         upgrade=Upgrade(),

@@ -22,8 +22,8 @@ from fournines.layers.common.layer import Site
 from fournines.layers.openstack import settings, units, uwsgi
 from fournines.layers.openstack.service import ApiRecords, ApiService, Database, Endpoint
 from fournines.layers.openstack.services.designate import bind
-from fournines.layers.openstack.services.designate.work import WORK
 from fournines.layers.openstack.tenant_work import resources
+from fournines.layers.openstack.tenant_work.description import DaemonWork, Listing, sql_list
 
 UNIT, CENTRAL_UNIT = "designate-api.service", "designate-central.service"
 CONFIG, CENTRAL_CONFIG = "/etc/designate/designate.conf", "/etc/designate/fournines-central.conf"
@@ -131,6 +131,12 @@ def _with_name_server(service: ApiService, cluster: Cluster) -> ApiService:
     return replace(service, packages=(*service.packages, *packages.name_server, *packages.etcd_client))
 
 
+# Designate's producers retry pending zones.
+_WORK = DaemonWork(listings=(
+    Listing(resources.ZONE.name, "designate.zones",
+            f"t.deleted = '0' AND t.status IN {sql_list(resources.ZONE.transitional)}",
+            project="t.tenant_id", advice="see journalctl -u designate-worker on the controllers"),))
+
 SERVICE = ApiService(
     name="designate", on_demand=True, unit=UNIT, agent="", port=PORT, config=CONFIG, files=files,
     wsgi=DESIGNATE_WSGI, companions=(*(f"designate-{daemon}.service" for daemon in _DAEMONS), bind.UNIT),
@@ -142,5 +148,5 @@ SERVICE = ApiService(
     endpoint=Endpoint("dns", "OpenStack DNS"), identity_secret=oslo.identity_secret("designate"),
     synthetic_path=_ZONES, listing=_ZONES, records=_records, ports=bind.ports, probes=bind.probes,
     invariants=bind.invariants,
-    resources=(resources.ZONE,), jobs=("dns-record",), work=WORK,
+    resources=(resources.ZONE,), jobs=("dns-record",), work=_WORK,
     osa_groups=("dnsaas",))

@@ -20,8 +20,8 @@ from fournines.layers.common.layer import Site
 from fournines.layers.common.oslo import Section
 from fournines.layers.openstack import scratch, settings, units, uwsgi
 from fournines.layers.openstack.service import ApiService, Database, Endpoint, Purge
-from fournines.layers.openstack.services.glance.work import WORK
 from fournines.layers.openstack.tenant_work import resources
+from fournines.layers.openstack.tenant_work.description import DaemonWork, Listing, sql_list
 
 UNIT = "glance-api.service"
 CONFIG, UWSGI = "/etc/glance/glance-api.conf", "/etc/glance/fournines-uwsgi.ini"
@@ -135,6 +135,13 @@ def _own_server(site: Site, node: Node) -> Section:
     }
 
 
+# Glance does not record which server has an upload, so a slow one cannot be told from a lost one.
+_WORK = DaemonWork(listings=(
+    Listing(resources.IMAGE.name, "glance.images",
+            f"t.deleted = 0 AND t.status IN {sql_list(resources.IMAGE.transitional)}",
+            project="t.owner", host="IF(t.status = 'importing', '*', '')", unit="glance-api.service",
+            slow="TRUE", advice="its owner can delete it, and upload it again"),))
+
 SERVICE = ApiService(
     name="glance", unit=UNIT, agent="glance-api", port=PORT, uses_layers=("images",),
     endpoint=Endpoint("image", "OpenStack Image"), synthetic_path="/v2/images?limit=1", config=CONFIG,
@@ -145,7 +152,7 @@ SERVICE = ApiService(
     files=files, store=_store, listing="/v2/images?limit=1",
     directories=tuple(NodeDirectory(directory, 0o750, "glance", "glance") for directory in (STAGING, TASKS)),
     identity_secret=IDENTITY_SECRET, can_return=True, adapt=with_server,
-    resources=(resources.IMAGE,), jobs=("image",), work=WORK,
+    resources=(resources.IMAGE,), jobs=("image",), work=_WORK,
     # Glance keeps the IDs of deleted images, so that none can be reused (OSSN-0075).
     purge=Purge('manage db purge --age_in_days="$days" --max_rows=-1'),
     osa_groups=("image", "os_infra"))

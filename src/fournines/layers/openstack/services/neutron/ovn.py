@@ -17,7 +17,7 @@ from fournines.layers.common.layer import Site
 from fournines.layers.openstack import settings, units, uwsgi
 from fournines.layers.openstack.service import Registry
 from fournines.layers.openstack.services import designate, neutron
-from fournines.layers.openstack.services.neutron.work import WORK
+from fournines.layers.openstack.tenant_work.description import DaemonWork
 
 PERIODIC_UNIT, MAINTENANCE_UNIT = "neutron-periodic-workers.service", "neutron-ovn-maintenance-worker.service"
 _GENEVE_HEADER_BYTES = 38
@@ -115,9 +115,16 @@ def _ml2(site: Site) -> ini.Document:
     })
 
 
+# Each worker in the hash ring handles a share of OVN's events, such as that a port is up. Neutron drops one
+# after 120 s without a heartbeat. The row must stay: a worker that was only cut off would not add it again.
+_WORK = DaemonWork(
+    heartbeats="SELECT node_uuid, hostname, updated_at, 15 FROM neutron.ovn_hash_ring",
+    when_silent="UPDATE neutron.ovn_hash_ring SET updated_at = updated_at - INTERVAL 120 SECOND"
+                " WHERE hostname = %(host)s AND updated_at > UTC_TIMESTAMP() - INTERVAL 120 SECOND")
+
 SERVICE = replace(
     neutron.SERVICE.on_layer("ovn"), needs_layers=("ovn",), agent="", files=files, administrator=True,
-    companions=(PERIODIC_UNIT, MAINTENANCE_UNIT), client_certificate=True, work=WORK,
+    companions=(PERIODIC_UNIT, MAINTENANCE_UNIT), client_certificate=True, work=_WORK,
     background=(PERIODIC_UNIT, MAINTENANCE_UNIT),
     registries=(Registry(service_registry.NETWORK_AGENTS, "/v2.0/agents", "agents",
                          ("binary", "host", "alive")),))
