@@ -26,7 +26,7 @@ from fournines.errors import Refused
 from fournines.lab.paths import Paths
 from fournines.layers.common.layer import Site
 from fournines.layers.common.tls import STAGE_FILE
-from fournines.operations.context import labs_of
+from fournines.operations.location.lab_setup import labs_of
 from fournines.transport.fake import FakeFile, FakeNode
 from store_cluster import FRONT, PASSWORD, STATE, STORE, STORE_UNIT, World
 
@@ -60,7 +60,7 @@ def file(tmp_path: Path, world: World, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.setattr("fournines.engine.preflight.facts.gather", no_facts)
     monkeypatch.setattr("fournines.layers.LAYERS", (STORE, FRONT))
     monkeypatch.setattr("fournines.layers.SPECS", {layer.name: layer.spec for layer in (STORE, FRONT)})
-    monkeypatch.setattr("fournines.operations.context.Paths", lambda: Paths(labs=tmp_path / "labs"))
+    monkeypatch.setattr("fournines.operations.location.lab.Paths", lambda: Paths(labs=tmp_path / "labs"))
     monkeypatch.setenv("HOME", str(tmp_path / "home"))
     monkeypatch.delenv("FOURNINES_IDENTITY", raising=False)
     monkeypatch.chdir(tmp_path)
@@ -386,7 +386,6 @@ def test_the_preflight_blocks_only_new_real_hosts(file, world, capsys, monkeypat
     assert not any(node.packages for node in world.nodes.values())
     assert run("plan", file, "--via", "ssh", "--no-preflight") == 2
 
-    monkeypatch.setattr("fournines.operations.connection.Paths", lambda: Paths(labs=tmp_path / "labs"))
     of_lab = Paths(labs=tmp_path / "labs").lab("demo").ssh_config
     of_lab.parent.mkdir(parents=True)
     of_lab.touch()

@@ -149,7 +149,7 @@ def test_polls_do_not_follow_the_file_to_another_cluster(deployed):
 
 def test_polls_do_not_move_from_a_lab_to_real_hosts(deployed, monkeypatch):
     with monkeypatch.context() as lab:
-        lab.setattr("fournines.operations.context.Opened.has_lab", True)
+        lab.setattr("fournines.operations.location.lab.InLab.is_up", True)
         results = monitoring.polls(load(deployed), 0)
     assert "no lab of the cluster demo is up" in next(results).error
 

@@ -26,11 +26,11 @@ EXAMPLE = Path(__file__).parents[2] / "examples" / "three-controllers.yaml"
 @pytest.fixture
 def opened(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Opened:
     """The example, whose secrets and labs are in a folder of its own."""
-    monkeypatch.setattr("fournines.operations.context.Paths", lambda: Paths(labs=tmp_path / "labs"))
+    monkeypatch.setattr("fournines.operations.location.lab.Paths", lambda: Paths(labs=tmp_path / "labs"))
     monkeypatch.setenv("HOME", str(tmp_path / "home"))
     monkeypatch.delenv("FOURNINES_IDENTITY", raising=False)
-    monkeypatch.setattr("fournines.operations.running.connected", lambda opened, *_: nullcontext(
-        {node.name: FakeNode(node.name) for node in opened.cluster.nodes}))
+    monkeypatch.setattr("fournines.operations.running.connected", lambda _, cluster: nullcontext(
+        {node.name: FakeNode(node.name) for node in cluster.nodes}))
     return open_cluster(Path(shutil.copy(EXAMPLE, tmp_path)))
 
 
@@ -40,7 +40,7 @@ def rotate_fernet(opened: Opened) -> None:
 
 
 def applied(opened: Opened, via: Via) -> None:
-    note_keys(opened, opened.store(), via)
+    note_keys(opened, opened.store(), opened.locate(via))
 
 
 def test_a_second_rotation_waits_for_an_apply(opened: Opened) -> None:

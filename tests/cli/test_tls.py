@@ -24,11 +24,11 @@ from tls_cluster import OWN, certificates_pem, cluster_file, issue, key_pem, wri
 
 @pytest.fixture(autouse=True)
 def own_home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("fournines.operations.context.Paths", lambda: Paths(labs=tmp_path / "labs"))
+    monkeypatch.setattr("fournines.operations.location.lab.Paths", lambda: Paths(labs=tmp_path / "labs"))
     monkeypatch.setenv("HOME", str(tmp_path / "home"))
     monkeypatch.delenv("FOURNINES_IDENTITY", raising=False)
-    monkeypatch.setattr("fournines.operations.running.connected", lambda opened, *_: nullcontext(
-        {node.name: FakeNode(node.name) for node in opened.cluster.nodes}))
+    monkeypatch.setattr("fournines.operations.running.connected", lambda _, cluster: nullcontext(
+        {node.name: FakeNode(node.name) for node in cluster.nodes}))
 
 
 @pytest.fixture

@@ -8,11 +8,11 @@ import pytest
 
 from fournines import api, cli
 from fournines.api import Via
-from fournines.errors import LabError
+from fournines.errors import FourninesError, LabError
 from fournines.lab.layout import Driver, Layout, machines_of, write_layout
 from fournines.lab.paths import Paths
 from fournines.layers import nftables
-from fournines.operations import lab_settings
+from fournines.operations.location import lab_setup
 
 EXAMPLES = Path(__file__).parents[2] / "examples"
 
@@ -20,7 +20,7 @@ EXAMPLES = Path(__file__).parents[2] / "examples"
 @pytest.fixture(autouse=True)
 def paths(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Paths:
     made = Paths(labs=tmp_path / "labs")
-    for module in ("operations.context", "operations.connection", "operations.lab_settings", "lab.lab"):
+    for module in ("operations.location.lab", "lab.lab"):
         monkeypatch.setattr(f"fournines.{module}.Paths", lambda: made)
     monkeypatch.chdir(tmp_path)
     return made
@@ -33,7 +33,11 @@ def written(example: str) -> api.Opened:
 
 def planned(opened: api.Opened, *, keep_settings: bool = False) -> tuple[api.Opened, str]:
     said: list[str] = []
-    return lab_settings.for_lab(opened, said.append, keep_settings=keep_settings), "".join(said)
+    return lab_setup.for_lab(opened, said.append, keep_settings=keep_settings), "".join(said)
+
+
+def as_reached(opened: api.Opened, via: Via, ssh_config: Path | None = None) -> api.Opened:
+    return opened.with_settings(opened.locate(via, ssh_config).substitute)
 
 
 def drivers(opened: api.Opened) -> set[Driver]:
@@ -47,7 +51,7 @@ def record(paths: Paths, opened: api.Opened) -> None:
     lab.directory.mkdir(parents=True)
     write_layout(lab.state, Layout(cluster.name, "", "", tuple(cluster.networks),
                                    machines_of(cluster, opened.hardware())))
-    lab_settings.note_substitutes(opened)
+    lab_setup.leave_notes(opened)
 
 
 @pytest.mark.parametrize("example", ["cloud", "three-controllers", "guide-two-node"])
@@ -94,9 +98,9 @@ def test_later_commands_substitute_only_in_the_lab(example: str, paths: Paths) -
     in_lab = planned(real)[0]
     record(paths, in_lab)
     for via, config in ((Via.AUTO, None), (Via.SSH, paths.lab(real.cluster.name).ssh_config)):
-        assert lab_settings.as_reached(real, via, config).cluster == in_lab.cluster != real.cluster
-    assert lab_settings.as_reached(in_lab, Via.LAB).cluster == planned(real)[0].cluster == in_lab.cluster
-    on_hosts = lab_settings.as_reached(real, Via.SSH)
+        assert as_reached(real, via, config).cluster == in_lab.cluster != real.cluster
+    assert as_reached(in_lab, Via.LAB).cluster == planned(real)[0].cluster == in_lab.cluster
+    on_hosts = as_reached(real, Via.SSH)
     assert on_hosts is real
     assert any(each.path == nftables.RULESET for own in on_hosts.blueprint_with_placeholders().files.values()
                for each in own)
@@ -108,4 +112,17 @@ def test_a_lab_that_kept_the_settings_goes_on_keeping_them(paths: Paths) -> None
     real = written("smallest")
     record(paths, real)
     assert planned(real) == (real, "")
-    assert lab_settings.as_reached(real, Via.LAB) is real
+    assert as_reached(real, Via.LAB) is real
+
+
+def test_via_chooses_the_location(paths: Paths) -> None:
+    opened = written("smallest")
+    assert (opened.locate().via, opened.locate().arguments) == (Via.SSH, ())
+    with pytest.raises(FourninesError, match="no lab of the cluster"):
+        opened.locate(Via.LAB)
+    record(paths, opened)
+    lab, hosts = opened.locate(), opened.locate(Via.SSH)
+    assert (lab.via, lab.is_disposable, lab.needs_preflight) == (Via.LAB, True, False)
+    assert (hosts.arguments, hosts.is_disposable, hosts.needs_preflight) == (("--via", "ssh"), False, True)
+    over_ssh = opened.locate(Via.SSH, paths.lab(opened.cluster.name).ssh_config)
+    assert (over_ssh.via, over_ssh.is_disposable, over_ssh.needs_preflight) == (Via.SSH, False, False)

@@ -119,7 +119,7 @@ def machines(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys) -> Machine
     monkeypatch.setattr("fournines.operations.nodes.shutdown.LAYERS", layers)
     monkeypatch.setattr("fournines.layers.LAYERS", layers)
     monkeypatch.setattr("fournines.layers.SPECS", {"ring": FrontSpec})
-    monkeypatch.setattr("fournines.operations.context.Paths", lambda: Paths(labs=tmp_path / "labs"))
+    monkeypatch.setattr("fournines.operations.location.lab.Paths", lambda: Paths(labs=tmp_path / "labs"))
     monkeypatch.setenv("HOME", str(tmp_path / "home"))
     monkeypatch.delenv("FOURNINES_IDENTITY", raising=False)
     monkeypatch.chdir(tmp_path)

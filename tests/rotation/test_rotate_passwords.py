@@ -143,7 +143,8 @@ def test_what_the_cluster_lacks_is_refused(opened, capsys, argv, message):
     assert message in capsys.readouterr().err
 
 
-def test_a_lab_does_not_rotate_the_passwords_of_real_hosts(opened):
+def test_a_lab_does_not_rotate_the_passwords_of_real_hosts(opened, monkeypatch):
+    monkeypatch.setattr("fournines.operations.location.ssh.OverSsh.owns_store", False)
     (opened.state / "fernet_keys.json").write_text('{"ssh": "digest"}')
     with pytest.raises(Refused, match="shares its secret store"):
-        operate(opened, rotate_passwords(on_lab=True))
+        operate(opened, rotate_passwords())

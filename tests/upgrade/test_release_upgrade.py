@@ -123,10 +123,8 @@ def cloud(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Cloud:
     compiled = Opened.blueprint
     monkeypatch.setattr(Opened, "blueprint", lambda *arguments: without_services(compiled(*arguments)))
     monkeypatch.setattr("fournines.transport.pipe.PipeNode", lambda transport: made.nodes[transport.name])
-    monkeypatch.setattr("fournines.operations.applying.is_real", lambda *_: False)
-    monkeypatch.setattr("fournines.operations.running.is_real", lambda *_: False)
-    monkeypatch.setattr("fournines.operations.inspecting.is_real", lambda *_: False)
-    monkeypatch.setattr("fournines.operations.context.Paths", lambda: Paths(labs=tmp_path / "labs"))
+    monkeypatch.setattr("fournines.operations.location.ssh.OverSsh.needs_preflight", False)
+    monkeypatch.setattr("fournines.operations.location.lab.Paths", lambda: Paths(labs=tmp_path / "labs"))
     monkeypatch.setattr(release_upgrade, "_backup", backup)
     # The nodes run no Ceph.
     monkeypatch.setattr("fournines.operations.upgrading.ceph_upgrade.stages", no_stages)

@@ -21,8 +21,9 @@ from fournines.errors import FourninesError, LabUnavailable
 from fournines.limits import TEXT_BYTES
 from fournines.operations.checking import refuse_unsafe
 from fournines.operations.connection import Via
-from fournines.operations.context import Opened, labs_of, open_cluster
-from fournines.operations.lab_settings import as_reached, for_lab, note_substitutes
+from fournines.operations.context import Opened, open_cluster
+from fournines.operations.location.lab import InLab
+from fournines.operations.location.lab_setup import for_lab, labs_of, leave_notes
 
 if TYPE_CHECKING:
     from fournines.lab.drivers.driver import Machine
@@ -117,8 +118,7 @@ def up(file: MaybeFile = None,
     opened = for_lab(opened, _show_note, keep_settings=keep_settings, own_kernel=own_kernel)
     state = Lab(opened.cluster, progress=_show_progress).up(opened.hardware(), own_kernel=own_kernel,
                                                             bare=bare)
-    note_substitutes(opened)
-    opened.note_in_lab()
+    leave_notes(opened)
     if machines_only:
         if as_json:
             print(json.dumps(state.as_data(), indent=1))
@@ -225,7 +225,7 @@ def run_client(command: Command, cluster: ClusterOption = None) -> int:
 
     opened = open_cluster(cluster)
     credentials: dict[str, str] = {}
-    if opened.has_lab and has_keystone(opened):
+    if InLab(opened.cluster.name).is_up and has_keystone(opened):
         try:
             credentials = admin_environment(opened)
         except FourninesError as problem:
@@ -273,7 +273,8 @@ def tempest(
     if test_list and (regex or everything or not tests):
         raise typer.BadParameter("it cannot be combined with --regex or --all" if tests else
                                  f"{test_list} names no test", param_hint="--list")
-    opened = as_reached(open_cluster(file), Via.AUTO)
+    opened = open_cluster(file)
+    opened = opened.with_settings(InLab(opened.cluster.name).substitute)
     directory = opened.state / "tempest" / time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
     results = run_tempest(opened.cluster, admin_environment(opened), directory,
                           Options(regex, not everything, concurrency, image, user, ram_mb, tests),

@@ -13,7 +13,7 @@ import typer
 
 from fournines.cli.options import FILE_HELP, Json, SshConfig, ViaOption
 from fournines.operations.connection import Via
-from fournines.operations.context import DEFAULT_FILE, file_or_new
+from fournines.operations.location.choice import DEFAULT_FILE, file_or_new
 
 _REMARKS = {"replaced": "yours is now {}", "differs": "left as it is; the applied one is {}",
             "newer": "left as it is; the next apply records it"}

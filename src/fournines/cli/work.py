@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import shlex
 import sys
 from collections.abc import Callable
 from contextlib import suppress
@@ -17,7 +16,7 @@ from fournines.engine.plan import Plan
 from fournines.errors import Interrupted, PlanStale
 from fournines.findings import Finding
 from fournines.operations.applying import apply
-from fournines.operations.connection import Via, is_lab
+from fournines.operations.connection import Via
 from fournines.operations.context import Opened
 from fournines.operations.credentials import has_keystone
 from fournines.operations.record.changes import Unconfirmed
@@ -94,10 +93,7 @@ def event_data(event: Event) -> dict[str, object]:
 
 
 def _how_to_log_in(opened: Opened, via: Via) -> str:
-    if is_lab(opened, via):
-        return "to log in:\n  fournines lab run -- openstack catalog list"
-    return (f"to log in:\n  fournines credentials {shlex.quote(str(opened.file))} --out clouds.yaml\n"
-            f"  openstack --os-cloud {opened.cluster.name} catalog list")
+    return "\n  ".join(("to log in:", *opened.locate(via).login_commands(opened.file)))
 
 
 def print_json(event: Event) -> None:

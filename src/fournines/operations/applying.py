@@ -22,11 +22,9 @@ from fournines.findings import Finding, Severity
 from fournines.operations import signals, tls_stages
 from fournines.operations.backup.progress import refuse_half_loaded
 from fournines.operations.checking import refuse_unsafe
-from fournines.operations.connection import Via, connected, is_cloud_lab, is_real
+from fournines.operations.connection import Location, Via, connected
 from fournines.operations.context import Notify, Opened, ignore
-from fournines.operations.lab_settings import as_reached
 from fournines.operations.nodes import roster
-from fournines.operations.nodes.lab_nodes import boot_added_machines, predates_lab
 from fournines.operations.planning import check_hosts, plan_with_diffs
 from fournines.operations.record import applied
 from fournines.operations.record.changes import announce, pending
@@ -57,26 +55,28 @@ def apply(opened: Opened, saved: Plan | None = None, *, via: Via = Via.AUTO, ssh
     Changing a VIP takes two, and ``saved`` covers both.
     """
     async def run() -> ApplyEnded:
-        async with connected(opened, via, ssh_config) as nodes, locked(opened, nodes, what):
-            await refuse_outdated_store(opened, store, nodes, via, ssh_config, on_notice)
+        async with connected(location, opened.cluster) as nodes, locked(opened, nodes, what):
+            await refuse_outdated_store(opened, store, nodes, location, on_notice)
             await refuse_half_loaded(nodes, [node.name for node in opened.cluster.controllers])
-            return await apply_connected(opened, store, nodes, saved=saved, via=via, on_plan=on_plan,
-                                         on_event=on_event, on_notice=on_notice, accepted=accepted,
-                                         preflight=preflight and is_real(opened, via, ssh_config))
+            return await apply_connected(opened, store, nodes, saved=saved, location=location,
+                                         on_plan=on_plan, on_event=on_event, on_notice=on_notice,
+                                         accepted=accepted, preflight=preflight)
 
     refuse_unsafe(opened)
-    opened = as_reached(opened, via, ssh_config)
+    location = opened.locate(via, ssh_config)
+    opened = opened.with_settings(location.substitute)
     what = f"apply of {opened.cluster.name}"
     with only_one(opened.state, what):
         store = opened.store()
         opened.secrets(store)   # a missing secret is reported before any connection is opened
-        boot_added_machines(opened, via, on_notice)
+        location.add_machines(opened.cluster, opened.hardware, on_notice)
         return signals.run(run(), "run the same command to continue")
 
 
 async def apply_connected(opened: Opened, store: SecretStore, nodes: Mapping[str, Node],
-                          stop: asyncio.Event | None = None, *, via: Via, on_plan: Callable[[Plan], None],
-                          on_event: Callable[[Event], None], on_notice: Notify, preflight: bool,
+                          stop: asyncio.Event | None = None, *, location: Location,
+                          on_plan: Callable[[Plan], None], on_event: Callable[[Event], None],
+                          on_notice: Notify, preflight: bool = True,
                           saved: Plan | None = None, accepted: Collection[Finding] | None = None,
                           adapt: Callable[[Blueprint], Blueprint] | None = None) -> ApplyEnded:
     """``apply`` for a caller that holds the lock and has checked the store.
@@ -92,7 +92,7 @@ async def apply_connected(opened: Opened, store: SecretStore, nodes: Mapping[str
 
     async def carry_out(plan: Plan, blueprint: Blueprint) -> ApplyEnded:
         before = last_run(opened.state)
-        resumes = before.resumes if before and not predates_lab(opened, via, before.began) else ""
+        resumes = before.resumes if before and not location.is_newer_than(before.began) else ""
         on_plan(plan)
         if not plan.blocking:
             await wheels.fetch_for(plan, blueprint, on_notice, stop)
@@ -106,7 +106,8 @@ async def apply_connected(opened: Opened, store: SecretStore, nodes: Mapping[str
 
             return await run_plan(plan, blueprint, nodes, tell, store.mask, stop=stopping, resumes=resumes,
                                   comes_late_s=_JOINED_S if members.joining else COMES_LATE_S,
-                                  paced=is_cloud_lab(opened, via), work_timeout_s=opened.work_timeout_s)
+                                  paced=location.is_paced(opened.cluster),
+                                  work_timeout_s=opened.work_timeout_s)
 
     if not opened.repairing:   # the rotation needs every controller, so a lost one must be replaced first
         refuse_half_rotated(store)
@@ -119,7 +120,7 @@ async def apply_connected(opened: Opened, store: SecretStore, nodes: Mapping[str
     if members.joining != opened.joining:
         opened = replace(opened, joining=members.joining)
         blueprint = compiled(opened)
-    findings = await check_hosts(opened, blueprint, nodes) if preflight else ()
+    findings = await check_hosts(opened, blueprint, nodes) if preflight and location.needs_preflight else ()
     for finding in findings:
         if finding.severity is not Severity.ERROR:
             on_notice(finding.as_lines())
@@ -147,7 +148,7 @@ async def apply_connected(opened: Opened, store: SecretStore, nodes: Mapping[str
             on_notice(f"{tls_stages.unfinished(stage)}; the next apply continues")
             break
     if ended.outcome in (*CARRIED_OUT, ActionOutcome.PARTIAL):   # every controller has the Fernet keys
-        note_keys(opened, store, via)
+        note_keys(opened, store, location)
         await roster.record(members.finished(ended.skipped_nodes), members, nodes)
         if not changes.is_known or (stage is opened and adapt is None):
             await applied.save(opened, store, nodes, files, completed=True)

@@ -15,8 +15,9 @@ from fournines.bounded import read_limited
 from fournines.errors import FourninesError
 from fournines.findings import Place
 from fournines.limits import STORED_BYTES
-from fournines.operations.connection import Via, leave, transports_of, transports_of_hosts
+from fournines.operations.connection import Via, leave
 from fournines.operations.context import Opened, open_cluster
+from fournines.operations.location.ssh import transports_of_hosts
 
 if TYPE_CHECKING:
     from fournines.audit.cloud import Accepted, Cloud, File, Goal
@@ -158,7 +159,8 @@ async def _live(paths: Sequence[Path], hosts: Sequence[str], live: bool, via: Vi
 
     transports: dict[str, Transport] = {}
     for path in cluster_files(paths) if live else ():
-        transports |= transports_of(open_cluster(path), via, ssh_config)
+        opened = open_cluster(path)
+        transports |= opened.locate(via, ssh_config).transports(opened.cluster)
     if hosts:
         transports |= transports_of_hosts(hosts, ssh_config, as_root=sudo)
     if not transports:

@@ -14,10 +14,9 @@ from typing import TYPE_CHECKING, TypeAlias
 from fournines.cluster import rotation
 from fournines.cluster.defaults import EDITION
 from fournines.cluster.topology import ROLES, Cluster
-from fournines.durable import write_durably
-from fournines.errors import FourninesError
 from fournines.findings import Finding, Severity
-from fournines.lab.paths import Paths
+from fournines.operations.connection import Location, Via
+from fournines.operations.location import choice
 
 if TYPE_CHECKING:   # imported on use, so that commands start quickly
     from fournines.blueprint.contribution import Exchange
@@ -30,9 +29,8 @@ if TYPE_CHECKING:   # imported on use, so that commands start quickly
     from fournines.layers.common.layer import Site
     from fournines.operations.backup.operator_files import OperatorFiles
 
-DEFAULT_FILE = Path("cluster.yaml")
+DEFAULT_FILE = choice.DEFAULT_FILE
 STORE_NAME = "secrets.age"
-_NOTE = "cluster_file"
 
 Notify: TypeAlias = Callable[[str], None]
 """Receives a message for the operator that is not part of the result."""
@@ -60,7 +58,20 @@ class Opened:
     work_timeout_s: float | None = field(default=None, kw_only=True)
     """How long tenants' jobs may delay the stop of a daemon. By default, no job is broken."""
     substitute: Callable[[Cluster], Cluster] | None = field(default=None, kw_only=True)
-    """What a lab has done to the file's cluster, if ``cluster`` is the result."""
+    """What the nodes' location has done to the file's cluster, if ``cluster`` is the result."""
+
+    def locate(self, via: Via = Via.AUTO, ssh_config: Path | None = None) -> Location:
+        """Where the nodes are. Raises ``FourninesError`` if ``via`` demands a lab and none is running."""
+        return choice.choose(self.cluster.name, self.file, via, ssh_config)
+
+    def with_settings(self, substitute: Callable[[Cluster], Cluster] | None) -> Opened:
+        """The cluster as nodes with this ``Location.substitute`` run it."""
+        if substitute is None:
+            return self
+        from fournines.cluster.timers import derive
+
+        cluster = substitute(self.cluster)
+        return replace(self, cluster=cluster, timers=derive(cluster), substitute=substitute)
 
     @property
     def state(self) -> Path:
@@ -121,7 +132,8 @@ class Opened:
         from fournines.cluster.secrets import given_by, given_by_files
 
         needs = self._exchange().secrets
-        values = store.ensure(needs, {**given_by(os.environ, needs), **self._given_by_lab(needs),
+        values = store.ensure(needs, {**given_by(os.environ, needs),
+                                      **choice.provided_secrets(self.cluster, needs),
                                       **given_by_files(self.file.resolve().parent, needs)})
         of_rotations = (rotation.SECRET, *(former_of(need.name) for need in needs
                                            if need.kind is SecretKind.FERNET_KEYS))
@@ -147,16 +159,6 @@ class Opened:
         from fournines.operations.backup.operator_files import collect
 
         return {OPERATOR_FILES: collect(self, needs).for_nodes(store.identity, self.cluster.name)}
-
-    def _given_by_lab(self, needs: Iterable[SecretNeed]) -> Mapping[str, str]:
-        """The password of the lab's BMC, which only the lab knows."""
-        from fournines.cluster.needs import LAB_SWITCHES
-
-        if not self.has_lab or LAB_SWITCHES not in needs:
-            return {}
-        from fournines.lab.lab import Lab
-
-        return {LAB_SWITCHES.name: Lab(self.cluster).bmc.password}
 
     def ports(self) -> tuple[Port, ...]:
         """The ports that the layers listen on."""
@@ -189,16 +191,6 @@ class Opened:
         secrets = {need.name: _placeholder(need) for need in self._exchange().secrets} | dict(known or {})
         return compile(self.cluster, self.timers, secrets, LAYERS, self.joining)
 
-    @property
-    def has_lab(self) -> bool:
-        """Whether this host runs a lab of this cluster that this user may enter."""
-        return os.access(Paths().lab(self.cluster.name).state, os.R_OK)
-
-    def note_in_lab(self) -> None:
-        """Record the cluster file's path in its lab, as the default for later commands."""
-        note = Paths().lab(self.cluster.name).directory / _NOTE
-        write_durably(note, str(self.file.resolve()).encode())
-
 
 def state_of(file: Path, cluster: str) -> Path:
     """The state directory of a cluster whose file need not exist yet."""
@@ -219,7 +211,7 @@ def open_cluster(file: Path | None, edition: int | None = None) -> Opened:
     from fournines.cluster.timers import derive
     from fournines.layers import SPECS
 
-    path = file or _default_file()
+    path = file or choice.default_file()
     cluster = load_file(path, SPECS, lambda name: _edition(path, name) if edition is None else edition)
     return Opened(path, cluster, derive(cluster))
 
@@ -248,34 +240,3 @@ def _placeholder(need: SecretNeed) -> str:
         return f"SECRET-{need.name}"
     words = (b"the staged key belongs here", b"the primary key belongs here")
     return json.dumps([base64.urlsafe_b64encode(word.ljust(32, b".")).decode() for word in words])
-
-
-def labs_of(file: Path | None) -> tuple[str, ...]:
-    """The names of the labs built from the file, even if it has since been changed or removed.
-
-    If there is no such lab, the name of the file's cluster.
-    """
-    path = file or _default_file()
-    made = tuple(note.parent.name for note in sorted(Paths().labs.glob(f"*/{_NOTE}"))
-                 if Path(note.read_text(encoding="utf-8")) == path.resolve())
-    return made or (open_cluster(path).cluster.name,)
-
-
-def file_or_new(file: Path | None) -> Path:
-    """``file`` or the default cluster file, which need not exist while no lab is up."""
-    return file or (_default_file() if any(Paths().labs.glob(f"*/{_NOTE}")) else DEFAULT_FILE)
-
-
-def _default_file() -> Path:
-    """The cluster file of the only lab on this host, else ``./cluster.yaml``."""
-    noted = [Path(note.read_text(encoding="utf-8")) for note in sorted(Paths().labs.glob(f"*/{_NOTE}"))]
-    if len(noted) == 1:
-        if DEFAULT_FILE.exists() and DEFAULT_FILE.resolve() != noted[0]:
-            print(f"note: using the lab of {noted[0]}, not ./{DEFAULT_FILE}", file=sys.stderr)
-        return noted[0]
-    if DEFAULT_FILE.exists():
-        return DEFAULT_FILE
-    files = f" ({', '.join(map(str, noted))})" if noted else ""
-    raise FourninesError(f"no cluster file was given, and there is no {DEFAULT_FILE} here; "
-                         f"{len(noted) or 'no'} labs are up",
-                         hint=f"name the cluster file: fournines COMMAND FILE{files}")

@@ -10,9 +10,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from fournines.operations.checking import refuse_unsafe
-from fournines.operations.connection import Via, connected, is_cloud_lab, is_real
+from fournines.operations.connection import Location, Via, connected
 from fournines.operations.context import Notify, Opened, ignore
-from fournines.operations.lab_settings import as_reached
 
 if TYPE_CHECKING:
     from fournines.cluster.secrets import SecretStore
@@ -35,19 +34,20 @@ def plan(opened: Opened, *, via: Via = Via.AUTO, ssh_config: Path | None = None,
     risks a loss or a leak that it does not accept, or does not name a default that is newer than the cluster.
     """
     refuse_unsafe(opened)
-    opened = as_reached(opened, via, ssh_config)
+    location = opened.locate(via, ssh_config)
+    opened = opened.with_settings(location.substitute)
     store = opened.store()
 
     async def run() -> Plan:
-        async with _prepared(opened, store, via, ssh_config) as (nodes, blueprint):
+        async with _prepared(opened, store, location) as (nodes, blueprint):
             from fournines.operations import tls_stages
             from fournines.operations.nodes.roster import survey
             from fournines.operations.planning import check_hosts, plan_with_diffs
             from fournines.operations.record.changes import pending
             from fournines.operations.record.precondition import refuse_outdated_store
 
-            await refuse_outdated_store(opened, store, nodes, via, ssh_config, on_notice)
-            checked = preflight and is_real(opened, via, ssh_config)
+            await refuse_outdated_store(opened, store, nodes, location, on_notice)
+            checked = preflight and location.needs_preflight
             members = await survey(opened.cluster, blueprint, nodes)
             entering = replace(opened, joining=members.joining)
             if members.joining:
@@ -85,11 +85,12 @@ def verify(opened: Opened, *, wait_s: float = 0.0, via: Via = Via.AUTO, ssh_conf
     """
     from fournines.engine.wait_healthy import check
 
-    opened = as_reached(opened, via, ssh_config)
+    location = opened.locate(via, ssh_config)
+    opened = opened.with_settings(location.substitute)
 
     async def run() -> tuple[Checked, ...]:
-        async with _prepared(opened, opened.store(), via, ssh_config) as (nodes, blueprint):
-            return await check(blueprint, nodes, wait_s, on_wait, paced=is_cloud_lab(opened, via))
+        async with _prepared(opened, opened.store(), location) as (nodes, blueprint):
+            return await check(blueprint, nodes, wait_s, on_wait, paced=location.is_paced(opened.cluster))
 
     return asyncio.run(run())
 
@@ -102,11 +103,12 @@ def health(opened: Opened, *, wait_s: float = 0.0, via: Via = Via.AUTO, ssh_conf
     from fournines.engine.wait_healthy import check
     from fournines.operations.record import releases
 
-    opened = as_reached(opened, via, ssh_config)
-    paced = is_cloud_lab(opened, via)
+    location = opened.locate(via, ssh_config)
+    opened = opened.with_settings(location.substitute)
+    paced = location.is_paced(opened.cluster)
 
     async def run() -> tuple[Status, tuple[Checked, ...]]:
-        async with _prepared(opened, opened.store(), via, ssh_config) as (nodes, blueprint):
+        async with _prepared(opened, opened.store(), location) as (nodes, blueprint):
             if wait_s:
                 await check(blueprint, nodes, wait_s, on_wait, paced=paced)
             snapshot = await observe_twice(nodes, (*blueprint.probes, releases.probe(opened.cluster)),
@@ -117,8 +119,8 @@ def health(opened: Opened, *, wait_s: float = 0.0, via: Via = Via.AUTO, ssh_conf
 
 
 @asynccontextmanager
-async def _prepared(opened: Opened, store: SecretStore, via: Via,
-                    ssh_config: Path | None) -> AsyncIterator[tuple[Mapping[str, Node], Blueprint]]:
+async def _prepared(opened: Opened, store: SecretStore,
+                    location: Location) -> AsyncIterator[tuple[Mapping[str, Node], Blueprint]]:
     """Compile in a thread while the connections open."""
-    async with connected(opened, via, ssh_config) as nodes:
+    async with connected(location, opened.cluster) as nodes:
         yield nodes, await asyncio.to_thread(opened.blueprint, store)

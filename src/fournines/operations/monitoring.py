@@ -10,7 +10,7 @@ from pathlib import Path
 from prometheus_client import start_http_server
 
 from fournines.errors import FourninesError
-from fournines.operations.connection import Via, is_lab
+from fournines.operations.connection import Via
 from fournines.operations.context import Opened, load
 from fournines.operations.inspecting import health
 from fournines.report.cluster.metrics import Metrics
@@ -24,7 +24,7 @@ def polls(opened: Opened, interval_s: float, *, via: Via = Via.AUTO,
     Each poll reads the cluster file again, so that added and removed nodes are followed. ``Via.AUTO`` is
     decided once: when a lab is taken down, the polls fail instead of moving on to real hosts.
     """
-    chosen = Via.LAB if is_lab(opened, via) else Via.SSH
+    chosen = opened.locate(via, ssh_config).via
 
     def forever() -> Iterator[Poll]:
         while True:

@@ -7,7 +7,6 @@ from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, 
 from contextlib import AsyncExitStack
 from dataclasses import dataclass, field, replace
 from functools import cached_property
-from pathlib import Path
 from typing import TYPE_CHECKING, Concatenate, ParamSpec, TypeAlias, TypeVar, cast
 
 from fournines import layers
@@ -21,8 +20,9 @@ from fournines.engine.wait_healthy import check
 from fournines.errors import Refused
 from fournines.layers.common.layer import Site, lifecycles
 from fournines.layers.common.lifecycle import Lifecycle, Skip
-from fournines.operations.connection import Via
+from fournines.operations.connection import Location
 from fournines.operations.context import Notify, Opened, ignore
+from fournines.operations.location.ssh import OverSsh
 
 if TYPE_CHECKING:
     from fournines.blueprint.contribution import Invariant
@@ -44,16 +44,13 @@ class Context:
     opened: Opened
     nodes: Mapping[str, Node]
     notice: Notify = ignore
-    paced: bool = False
-    """Health checks run few probes at a time."""
+    location: Location = field(default_factory=OverSsh)
     remembered: dict[str, object] = field(default_factory=dict)
     uses_secrets: bool = True
     result: dict[str, object] = field(default_factory=dict)
     """Plain data for the caller, without secrets. It ends up in ``OperationEnded``."""
     stop: asyncio.Event = field(default_factory=asyncio.Event)
     """Set by the first Ctrl-C. Long local work should check it, and raise ``Interrupted``."""
-    via: Via = Via.AUTO
-    ssh_config: Path | None = None
     closing: AsyncExitStack = field(default_factory=AsyncExitStack)
     """Closed when the preview or run ends."""
     skipped: tuple[str, ...] = ()
@@ -78,6 +75,11 @@ class Context:
             return self.opened.blueprint(self.store)
         blueprint = self.opened.blueprint_with_placeholders()
         return replace(blueprint, files=dict.fromkeys(blueprint.nodes, ()))
+
+    @property
+    def paced(self) -> bool:
+        """Whether health checks run few probes at a time."""
+        return self.location.is_paced(self.opened.cluster)
 
     @property
     def lifecycles(self) -> dict[str, Lifecycle]:
@@ -209,3 +211,5 @@ class Operation:
     """If not, it works without the secret store, and ``Context.blueprint`` is good only for its probes."""
     repairs: bool = False
     """It may run during an unfinished upgrade to another release, which a lost node would block for good."""
+    is_rotation: bool = False
+    """Nodes must take its changes to the secret store in stages, so no others may share that store."""

@@ -37,7 +37,7 @@ def plan_split_brain_recovery(opened: Opened, resource: str, discard: str, *, vi
     names = tuple(node.name for node in opened.cluster.controllers)
 
     async def run() -> Resolution:
-        async with connected(opened, via, ssh_config) as nodes:
+        async with connected(opened.locate(via, ssh_config), opened.cluster) as nodes:
             return resolution(volume, names, await observe(nodes, health.probes(names)), discard)
 
     return asyncio.run(run())
@@ -84,7 +84,7 @@ def plan_promotion(opened: Opened, resource: str, node: str, *, via: Via = Via.A
     volume, names = _volume(opened, resource), tuple(each.name for each in opened.cluster.controllers)
 
     async def run() -> Promotion:
-        async with connected(opened, via, ssh_config) as nodes:
+        async with connected(opened.locate(via, ssh_config), opened.cluster) as nodes:
             return promotion(volume, names, await _replicas(opened, nodes, names), node)
 
     return asyncio.run(run())

@@ -21,15 +21,14 @@ from fournines.engine.plan import Plan, PlannedStage, Preview
 from fournines.errors import FourninesError, Interrupted, PlanStale, Refused
 from fournines.operations import signals, staging
 from fournines.operations.applying import apply_connected
-from fournines.operations.connection import Via, connected, is_cloud_lab, is_lab, is_real
+from fournines.operations.connection import Location, Via, connected
 from fournines.operations.context import Notify, Opened, ignore
-from fournines.operations.lab_settings import as_reached
-from fournines.operations.nodes.lab_nodes import predates_lab
 from fournines.operations.operation import Apply, Context, Local, Operation, Stage, Steps
 from fournines.operations.planning import plan_with_diffs
 from fournines.operations.record import applied
 from fournines.operations.record.changes import pending
 from fournines.operations.record.precondition import locked, refuse_outdated_store
+from fournines.operations.rotate.fernet_state import refuse_shared_store
 
 _AGAIN = "run the same command to continue"
 
@@ -37,13 +36,14 @@ _AGAIN = "run the same command to continue"
 def preview(opened: Opened, operation: Operation, *, via: Via = Via.AUTO, ssh_config: Path | None = None,
             on_notice: Notify = ignore) -> Preview:
     """What ``operate`` would do. Changes no node. Raises ``Refused`` if the operation makes no sense now."""
-    opened = as_reached(opened, via, ssh_config)
+    location = opened.locate(via, ssh_config)
+    opened = opened.with_settings(location.substitute)
 
     async def run() -> Preview:
-        async with connected(opened, via, ssh_config) as nodes, AsyncExitStack() as closing:
-            context = Context(opened, nodes, on_notice, is_cloud_lab(opened, via),
-                              _Unfinished.of(opened, operation, via).read()[1], operation.uses_secrets,
-                              via=via, ssh_config=ssh_config, closing=closing)
+        async with connected(location, opened.cluster) as nodes, AsyncExitStack() as closing:
+            _, remembered = _Unfinished.of(opened, operation, location).read()
+            context = Context(opened, nodes, on_notice, location, remembered, operation.uses_secrets,
+                              closing=closing)
             stages = await _stages(context, operation, announce=True)
             planned: list[PlannedStage] = []
             for stage in stages:
@@ -63,15 +63,16 @@ def operate(opened: Opened, operation: Operation, confirmed: Preview | None = No
     something else. Raises ``Refused`` if a stage is unsafe or another run holds the lock. A step that fails
     raises nothing: check that the result's ``outcome`` is ``done``. The callbacks are as for ``apply``.
     """
-    opened = as_reached(opened, via, ssh_config)
+    location = opened.locate(via, ssh_config)
+    opened = opened.with_settings(location.substitute)
 
     async def run() -> OperationEnded:
-        unfinished = _Unfinished.of(opened, operation, via)
+        unfinished = _Unfinished.of(opened, operation, location)
         began, remembered = unfinished.read()
-        async with connected(opened, via, ssh_config) as nodes, locked(opened, nodes, operation.name), \
+        async with connected(location, opened.cluster) as nodes, locked(opened, nodes, operation.name), \
                 AsyncExitStack() as closing:
-            context = Context(opened, nodes, on_notice, is_cloud_lab(opened, via), remembered,
-                              operation.uses_secrets, via=via, ssh_config=ssh_config, closing=closing)
+            context = Context(opened, nodes, on_notice, location, remembered, operation.uses_secrets,
+                              closing=closing)
             if confirmed is not None:
                 context.confirmed_steps = _step_names(confirmed)
             stages = await _stages(context, operation)
@@ -83,8 +84,7 @@ def operate(opened: Opened, operation: Operation, confirmed: Preview | None = No
                     journal.write(event)
                     on_event(event)
 
-                running = _Run(context, unfinished, tell, on_plan, via, is_real(opened, via, ssh_config))
-                return await running.all(operation, stages, began)
+                return await _Run(context, unfinished, tell, on_plan).all(operation, stages, began)
 
     with only_one(opened.state, operation.name):
         return signals.run(run(), _AGAIN)
@@ -92,8 +92,10 @@ def operate(opened: Opened, operation: Operation, confirmed: Preview | None = No
 
 async def _stages(context: Context, operation: Operation, *, announce: bool = False) -> Sequence[Stage]:
     if operation.uses_secrets:
-        await refuse_outdated_store(context.opened, context.store, context.nodes, context.via,
-                                    context.ssh_config, context.notice)
+        await refuse_outdated_store(context.opened, context.store, context.nodes, context.location,
+                                    context.notice)
+    if operation.is_rotation and not context.location.owns_store:
+        refuse_shared_store(context.opened)
     if operation.repairs:
         context.opened = replace(context.opened, repairing=True)
     stages = await operation.stages(context)
@@ -144,11 +146,10 @@ class _Unfinished:
     """Whether a run that began then was on machines that no longer exist."""
 
     @staticmethod
-    def of(opened: Opened, operation: Operation, via: Via) -> _Unfinished:
-        where = Via.LAB if is_lab(opened, via) else Via.SSH
+    def of(opened: Opened, operation: Operation, location: Location) -> _Unfinished:
         name = quote(operation.name, safe="")[:200]
-        return _Unfinished(opened.state / "operations" / f"{name}.{where}.json",
-                           lambda began: predates_lab(opened, via, began))
+        path = opened.state / "operations" / f"{name}.{location.via}.json"
+        return _Unfinished(path, location.is_newer_than)
 
     def read(self) -> tuple[str, dict[str, object]]:
         """When the unfinished run began, and what it remembered. Both are empty if there is none."""
@@ -175,8 +176,6 @@ class _Run:
     unfinished: _Unfinished
     tell: Callable[[Event], None]
     on_plan: Callable[[Plan], None]
-    via: Via
-    preflight: bool
     changed: bool = False
 
     async def all(self, operation: Operation, stages: Sequence[Stage], earlier: str) -> OperationEnded:
@@ -232,9 +231,9 @@ class _Run:
         if isinstance(stage, Apply):
             opened = stage.opened or context.opened
             nodes = {node.name: context.nodes[node.name] for node in opened.cluster.nodes}
-            ended = await apply_connected(opened, context.store, nodes, context.stop, via=self.via,
-                                          on_plan=self._expect, on_event=self.tell, on_notice=context.notice,
-                                          preflight=self.preflight, adapt=stage.adapt)
+            ended = await apply_connected(opened, context.store, nodes, context.stop,
+                                          location=context.location, on_plan=self._expect, on_event=self.tell,
+                                          on_notice=context.notice, adapt=stage.adapt)
             is_incomplete = stage.every_node and ended.outcome == ActionOutcome.PARTIAL and (
                 not set(ended.skipped_nodes).issubset(context.skipped))
             return ActionOutcome.FAILED if is_incomplete else ActionOutcome(ended.outcome)

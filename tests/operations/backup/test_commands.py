@@ -71,7 +71,7 @@ def scene(file: Path, world: World, monkeypatch: pytest.MonkeyPatch, capsys) -> 
     scene = Scene(world, file.parent)
     store = replace(STORE, datasets=scene.datasets, exchange=lambda *_: Exchange(secrets=NEEDS))
     monkeypatch.setattr("fournines.layers.LAYERS", (store, FRONT))
-    monkeypatch.setattr("fournines.operations.backup.streams.transports_of",
+    monkeypatch.setattr("fournines.operations.location.ssh.OverSsh.transports",
                         lambda *_: {name: CommandTransport(name) for name in NODES})
     monkeypatch.setattr("fournines.operations.backup.restoring.ONE_LOAD", ())
     for folder in ("data", "certs"):

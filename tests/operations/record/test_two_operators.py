@@ -216,7 +216,7 @@ def test_a_lab_and_real_hosts_share_a_store(world, monkeypatch, capsys) -> None:
     assert (run("rotate", "passwords", THEIRS), run("pull")) == (0, 0)
     for name, files in lab.items():
         world.nodes[name].files = files
-    monkeypatch.setattr("fournines.operations.record.precondition.is_lab", lambda *_: True)
+    monkeypatch.setattr("fournines.operations.location.ssh.OverSsh.owns_store", False)
     assert (run("apply"), run("plan")) == (0, 0)
 
 

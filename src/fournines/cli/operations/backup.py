@@ -12,7 +12,8 @@ import typer
 from fournines.cli.options import DryRun, JsonOperation, MaybeFile, SshConfig, Verbose, ViaOption, Yes
 from fournines.errors import FourninesError
 from fournines.operations.connection import Via
-from fournines.operations.context import file_or_new, open_cluster
+from fournines.operations.context import open_cluster
+from fournines.operations.location.choice import file_or_new
 
 if TYPE_CHECKING:
     from fournines.operations.backup.archive import Archive
@@ -43,7 +44,7 @@ def backup(
     from fournines.cli.operations.run import run_operation
     from fournines.operations.backup import taking
 
-    operation = taking.backup(output, images=not no_images, via=via, ssh_config=ssh_config)
+    operation = taking.backup(output, images=not no_images)
     return run_operation(open_cluster(file), operation, dry_run=dry_run, as_json=as_json, via=via,
                          ssh_config=ssh_config, yes=yes, verbose=verbose)
 
@@ -109,7 +110,7 @@ def restore(
     path = file_or_new(file)
     with (unpacking.unpacked_for_preview(checked, path, print_note) if dry_run
           else nullcontext(unpacking.unpack(checked, path, print_note))) as opened:
-        operation = restoring.restore(checked, empty_ceph=empty_ceph, via=via, ssh_config=ssh_config)
+        operation = restoring.restore(checked, empty_ceph=empty_ceph)
         return run_operation(opened, operation, dry_run=dry_run, yes=yes, as_json=as_json, verbose=verbose,
                              via=via, ssh_config=ssh_config)
 

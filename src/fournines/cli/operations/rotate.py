@@ -19,7 +19,7 @@ from fournines.cli.options import (
     open_for_restarts,
 )
 from fournines.cluster.rotation import Accounts, CephKeys, FixedAccounts, KeyOwner
-from fournines.operations.connection import Via, is_lab
+from fournines.operations.connection import Via
 from fournines.operations.context import open_cluster
 
 Install = Annotated[bool, typer.Option(
@@ -64,7 +64,7 @@ def passwords(
     from fournines.operations.rotate.rotation import rotate_passwords
 
     opened = open_for_restarts(file, work_timeout)
-    return run_operation(opened, rotate_passwords(only or (), on_lab=is_lab(opened, via)), dry_run=dry_run,
+    return run_operation(opened, rotate_passwords(only or ()), dry_run=dry_run,
                          as_json=as_json, via=via, ssh_config=ssh_config, verbose=verbose, yes=yes)
 
 
@@ -87,7 +87,7 @@ def accounts(
     from fournines.operations.rotate.rotation import rotate_accounts
 
     opened = open_for_restarts(file, work_timeout)
-    return run_operation(opened, rotate_accounts(only or (), on_lab=is_lab(opened, via)), dry_run=dry_run,
+    return run_operation(opened, rotate_accounts(only or ()), dry_run=dry_run,
                          as_json=as_json, via=via, ssh_config=ssh_config, verbose=verbose, yes=yes)
 
 
@@ -110,7 +110,7 @@ def admin(
     from fournines.operations.rotate.administrator import rotate_admin_password
 
     opened = open_cluster(file)
-    return run_operation(opened, rotate_admin_password(password_file, on_lab=is_lab(opened, via)), yes=yes,
+    return run_operation(opened, rotate_admin_password(password_file), yes=yes,
                          dry_run=dry_run, as_json=as_json, via=via, ssh_config=ssh_config, verbose=verbose)
 
 
@@ -146,7 +146,7 @@ def cookie(
     from fournines.operations.rotate.rotation import rotate_cookie
 
     opened = open_for_restarts(file, work_timeout)
-    return run_operation(opened, rotate_cookie(on_lab=is_lab(opened, via)), dry_run=dry_run,
+    return run_operation(opened, rotate_cookie(), dry_run=dry_run,
                          as_json=as_json, via=via, ssh_config=ssh_config, verbose=verbose, yes=yes)
 
 
@@ -166,7 +166,7 @@ def shared_keys(
     from fournines.operations.rotate.rotation import rotate_shared_keys
 
     opened = open_for_restarts(file, work_timeout)
-    return run_operation(opened, rotate_shared_keys(on_lab=is_lab(opened, via)), dry_run=dry_run,
+    return run_operation(opened, rotate_shared_keys(), dry_run=dry_run,
                          as_json=as_json, via=via, ssh_config=ssh_config, verbose=verbose, yes=yes)
 
 
@@ -189,7 +189,7 @@ def ceph_keys(
     from fournines.operations.rotate.ceph_rotation import rotate_ceph_keys
 
     opened = open_for_restarts(file, work_timeout)
-    return run_operation(opened, rotate_ceph_keys(only or (), on_lab=is_lab(opened, via)), dry_run=dry_run,
+    return run_operation(opened, rotate_ceph_keys(only or ()), dry_run=dry_run,
                          as_json=as_json, via=via, ssh_config=ssh_config, verbose=verbose, yes=yes)
 
 
@@ -213,7 +213,7 @@ def data_keys(
     from fournines.operations.rotate.data_key_rotation import rotate_data_keys
 
     opened = open_for_restarts(file, work_timeout)
-    return run_operation(opened, rotate_data_keys(only or (), on_lab=is_lab(opened, via)), dry_run=dry_run,
+    return run_operation(opened, rotate_data_keys(only or ()), dry_run=dry_run,
                          as_json=as_json, via=via, ssh_config=ssh_config, verbose=verbose, yes=yes)
 
 
@@ -235,7 +235,7 @@ def node(
     from fournines.operations.rotate.node_rotation import rotate_node
 
     opened = open_for_restarts(file, work_timeout)
-    return run_operation(opened, rotate_node(name, on_lab=is_lab(opened, via)), dry_run=dry_run,
+    return run_operation(opened, rotate_node(name), dry_run=dry_run,
                          as_json=as_json, via=via, ssh_config=ssh_config, verbose=verbose, yes=yes)
 
 
@@ -311,5 +311,5 @@ def ca(
     from fournines.operations.rotate.certificates import replace_ca
 
     opened = open_for_restarts(file, work_timeout)
-    return run_operation(opened, replace_ca(prepare=prepare, on_lab=is_lab(opened, via)), dry_run=dry_run,
+    return run_operation(opened, replace_ca(prepare=prepare), dry_run=dry_run,
                          yes=yes, as_json=as_json, via=via, ssh_config=ssh_config, verbose=verbose)

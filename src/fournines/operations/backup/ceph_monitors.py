@@ -9,7 +9,6 @@ from __future__ import annotations
 import tempfile
 from collections.abc import Sequence
 from functools import partial
-from pathlib import Path
 from typing import IO
 
 from fournines.blueprint.node_names import name_list
@@ -18,11 +17,10 @@ from fournines.errors import Refused
 from fournines.layers.ceph import backup, existing_data, trees
 from fournines.on_node.backup.data_command import CHUNK_BYTES
 from fournines.operations.backup.streams import streams
-from fournines.operations.connection import Via
 from fournines.operations.operation import Context, Local, Stage, Steps
 
 
-async def stages(context: Context, empty_ceph: bool, via: Via, ssh_config: Path | None) -> list[Stage]:
+async def stages(context: Context, empty_ceph: bool) -> list[Stage]:
     """None without a built-in Ceph. Raises ``Refused`` unless ``empty_ceph`` agrees with the disks."""
     ceph = backup.built_in(context.site)
     if ceph is None:
@@ -54,16 +52,15 @@ async def stages(context: Context, empty_ceph: bool, via: Via, ssh_config: Path 
                        "of each that has a disk in Ceph")
     return [Steps("stop the OSDs", backup.before_rebuild(ceph, holders)),
             Local(f"rebuild Ceph's monitor on {ceph.monitors[0]} from the OSDs on {name_list(holders)}",
-                  partial(_rebuild, backup.rebuild_commands(context.site, ceph, holders), via, ssh_config))]
+                  partial(_rebuild, backup.rebuild_commands(context.site, ceph, holders)))]
 
 
-async def _rebuild(commands: Sequence[tuple[str, tuple[str, ...]]], via: Via, ssh_config: Path | None,
-                   context: Context) -> None:
+async def _rebuild(commands: Sequence[tuple[str, tuple[str, ...]]], context: Context) -> None:
     """Each command's output is the next one's input: the store, to which every node adds its maps."""
     def relay() -> IO[bytes]:
         return tempfile.TemporaryFile(dir=context.opened.state)
 
-    async with streams(context, via, ssh_config) as streaming:
+    async with streams(context) as streaming:
         with relay() as store, relay() as grown:
             for node, argv in commands:
                 await streaming.run(node, "rebuild the monitor's store", argv, sink=grown.write,

@@ -21,8 +21,9 @@ from fournines.on_node.backup.archive_directory import NAME
 from fournines.operations import signals
 from fournines.operations.backup.archive import read_archive
 from fournines.operations.backup.streams import Streams
-from fournines.operations.connection import Via, leave, transports_of, transports_of_hosts
+from fournines.operations.connection import Via, leave
 from fournines.operations.context import Notify, Opened, ignore
+from fournines.operations.location.choice import named_hosts
 from fournines.transport.channel import Transport
 
 _LIST = '[ ! -d "$1" ] || find "$1" -maxdepth 1 -type f -printf "%s %f\\n"'
@@ -57,13 +58,11 @@ def fetch_backup(source: Opened | Sequence[str], output: str | os.PathLike[str] 
 
 def _transports(source: Opened | Sequence[str], via: Via, ssh_config: Path | None) -> Mapping[str, Transport]:
     if not isinstance(source, Opened):
-        if Via(via) is Via.LAB:
-            raise FourninesError("--from logs in over SSH", hint="leave out --via lab")
-        return transports_of_hosts(source, ssh_config, as_root=True)
+        return named_hosts(source, via, ssh_config)
     if not (holders := copies.holders(source.cluster)):
         raise Refused(f"no node of {source.file} stores copies of backups",
                       hint="take the archive from where its copy or directory puts it")
-    every = transports_of(source, via, ssh_config)
+    every = source.locate(via, ssh_config).transports(source.cluster)
     return {node.name: every[node.name] for node in holders}
 
 

@@ -36,9 +36,10 @@ def restore(archive: Archive, *, empty_ceph: bool = False, via: Via = Via.AUTO,
     """Rebuild the control plane on blank controllers. ``unpacking.unpack`` gives the cluster to run it on.
 
     With ``empty_ceph``, a built-in Ceph whose OSDs are lost is created anew.
+    ``via`` and ``ssh_config`` have no effect: the data take the way that ``operate`` is given.
     """
     async def stages(context: Context) -> Sequence[Stage]:
-        return await _Restore(archive, empty_ceph, via, ssh_config).stages(context)
+        return await _Restore(archive, empty_ceph).stages(context)
 
     return Operation(f"restore the backup of {archive.header.created}", stages,
                      question="Restore it? Changes after the backup was taken are not in it")
@@ -92,8 +93,6 @@ class _Restore:
 
     archive: Archive
     empty_ceph: bool
-    via: Via
-    ssh_config: Path | None
     progress: Progress = field(default_factory=Progress)
     instances: Instances = field(default_factory=Instances)
 
@@ -140,7 +139,7 @@ class _Restore:
 
     async def _loading(self, context: Context, datasets: Sequence[Dataset]) -> list[Stage]:
         site = context.site
-        rebuild = await ceph_monitors.stages(context, self.empty_ceph, self.via, self.ssh_config)
+        rebuild = await ceph_monitors.stages(context, self.empty_ceph)
         return [
             Steps("reserve the controllers for this restore",
                   self._reserve(site.controllers).then(_reset(context)), batched=True),
@@ -167,7 +166,7 @@ class _Restore:
         if dataset.name not in self.progress.begun:
             await self._record(context, replace(self.progress, begun=(*self.progress.begun, dataset.name)))
         with closing(self.archive.pieces(dataset.name)) as pieces:
-            async with streams(context, self.via, self.ssh_config) as streaming:
+            async with streams(context) as streaming:
                 await streaming.run(node, f"load {dataset.title}", (*ONE_LOAD, *dataset.load),
                                     source=_edited(dataset, pieces))
         await self._record(context, replace(self.progress, loaded=(*self.progress.loaded, dataset.name)))

@@ -11,14 +11,13 @@ import math
 from collections.abc import AsyncIterator, Callable, Iterator, Mapping, Sequence
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
-from pathlib import Path
 
 from fournines.blueprint import scripts
 from fournines.blueprint.datasets import Dataset
 from fournines.blueprint.requests import Failed, Run
 from fournines.errors import Interrupted, Refused, RequestFailed, Unreachable
 from fournines.on_node.backup.data_command import CHUNK_BYTES, READY, frame
-from fournines.operations.connection import Via, leave, transports_of
+from fournines.operations.connection import leave
 from fournines.operations.context import Notify
 from fournines.operations.operation import Context
 from fournines.transport.channel import Channel, Transport
@@ -157,9 +156,9 @@ class _Transfer:
 
 
 @asynccontextmanager
-async def streams(context: Context, via: Via, ssh_config: Path | None) -> AsyncIterator[Streams]:
+async def streams(context: Context) -> AsyncIterator[Streams]:
     """Connections are made on demand, and closed afterwards."""
-    transports = transports_of(context.opened, via, ssh_config)
+    transports = context.location.transports(context.opened.cluster)
     try:
         yield Streams(transports, context.stop, context.notice, context.mask)
     finally:

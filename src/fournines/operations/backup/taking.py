@@ -25,7 +25,10 @@ from fournines.operations.record import releases
 
 def backup(output: Path = Path(), *, images: bool = True, via: Via = Via.AUTO,
            ssh_config: Path | None = None) -> Operation:
-    """Write an archive to the file ``output``, or into it if it is a directory. The result has its path."""
+    """Write an archive to the file ``output``, or into it if it is a directory. The result has its path.
+
+    ``via`` and ``ssh_config`` have no effect: the data take the way that ``operate`` is given.
+    """
     async def stages(context: Context) -> Sequence[Stage]:
         opened = context.opened
         path = _path(output, opened.cluster.name)
@@ -40,7 +43,7 @@ def backup(output: Path = Path(), *, images: bool = True, via: Via = Via.AUTO,
         await _refuse_others(context, tuple(dict.fromkeys(sources.values())))
         parts = ", ".join(("the cluster file and secrets",
                            *(f"{each.title} from {sources[each.name]}" for each in datasets)))
-        return [Local(f"write {path}: {parts}", partial(_write, path, sources, images, via, ssh_config))]
+        return [Local(f"write {path}: {parts}", partial(_write, path, sources, images))]
 
     return Operation("backup", stages)
 
@@ -75,14 +78,13 @@ async def _refuse_others(context: Context, nodes: Sequence[str]) -> None:
                               hint="back up with the cluster file that was applied")
 
 
-async def _write(path: Path, sources: Mapping[str, str], images: bool, via: Via, ssh_config: Path | None,
-                 context: Context) -> None:
+async def _write(path: Path, sources: Mapping[str, str], images: bool, context: Context) -> None:
     site = context.site
     files = operator_files.collect(context.opened, site.exchange.secrets)
     description = {**contents.description(site, images=images), **files.description}
     with new_archive(path, context.store.identity) as new:
         archive = ArchiveWriter(new.write, description, files.members, time.time())
-        async with streams(context, via, ssh_config) as streaming:
+        async with streams(context) as streaming:
             for each in contents.chosen(site, images=images):
                 archive.begin(each.name)
                 size = await streaming.run(sources[each.name], f"read {each.title}", each.dump,

@@ -1,4 +1,4 @@
-"""Builds a drill's environment from a cluster file: its lab if that is up, else the real hosts."""
+"""Builds a drill's environment from a cluster file and the location of its nodes."""
 
 from __future__ import annotations
 
@@ -8,36 +8,21 @@ from contextlib import asynccontextmanager
 from dataclasses import replace
 from functools import partial
 from ipaddress import IPv4Network
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 from fournines.errors import Refused
-from fournines.operations.connection import Via, is_cloud_lab, is_lab, leave, transports_of
+from fournines.operations.connection import Location, leave
 from fournines.operations.context import Notify, Opened, ignore, open_cluster
-from fournines.operations.lab_settings import as_reached
 
 if TYPE_CHECKING:
     from fournines.cluster.secrets import SecretStore
     from fournines.drills.faults.bmc import BmcMachine
-    from fournines.drills.model.drill import Capability
     from fournines.drills.model.jobs import JobOptions
     from fournines.drills.model.settings import KeystoneSettings
     from fournines.drills.model.tenant import TenantOptions
     from fournines.drills.observe.environment import Environment
     from fournines.drills.run.cleanup import Cleanup
     from fournines.drills.run.series import Planned
-
-
-def may_here(opened: Opened, via: Via) -> frozenset[Capability]:
-    """The capabilities that are available and allowed. A lab's containers share the host's clock."""
-    from fournines.drills.model.drill import Capability
-    from fournines.lab.lab import Lab
-    from fournines.lab.layout import Driver
-
-    if is_lab(opened, via):
-        own_clocks = Driver.NSPAWN not in Lab(opened.cluster).drivers.values()
-        return frozenset(Capability) - (set() if own_clocks else {Capability.CLOCK})
-    return frozenset(map(Capability, opened.cluster.drills.allow))
 
 
 def refuse_if_nothing_is_allowed(planned: Sequence[Planned], opened: Opened) -> None:
@@ -51,37 +36,32 @@ def refuse_if_nothing_is_allowed(planned: Sequence[Planned], opened: Opened) -> 
                            "fournines lab up")
 
 
-def check_firewall(opened: Opened, via: Via, on_notice: Notify) -> None:
-    """The drills' clients use SQL, AMQP and memcached. Raises ``Refused`` if the firewall keeps them out.
-
-    Only in a lab is their source address known: real hosts may be behind NAT.
-    """
+def check_firewall(opened: Opened, location: Location, on_notice: Notify) -> None:
+    """The drills' clients use SQL, AMQP and memcached. Raises ``Refused`` if the firewall keeps them out."""
     from fournines.layers.nftables.spec import FirewallSpec
 
-    cluster = as_reached(opened, via).cluster
+    cluster = opened.with_settings(location.substitute).cluster
     spec = cluster.spec(FirewallSpec)
     if spec is None or not cluster.vips or not cluster.layers.keys() & {"database", "messaging", "cache"}:
         return
-    if not is_lab(opened, via):
+    address = location.client_address(cluster)
+    if address is None:
         on_notice("the drill's clients need this host's address under layers.firewall.backend_clients")
         return
-    address = cluster.client_address(cluster.networks[cluster.service_vip.network])
     if not any(address in IPv4Network(entry) for entry in spec.backend_clients):
         raise Refused(f"the firewall does not admit the drill's clients, which connect from {address}",
                       hint=f"add {address} to backend_clients of layer firewall in {opened.file}, and apply")
 
 
 @asynccontextmanager
-async def environment_of(opened: Opened, via: Via, ssh_config: Path | None,
-                         tenant: TenantOptions | None = None,
+async def environment_of(opened: Opened, location: Location, tenant: TenantOptions | None = None,
                          on_notice: Notify = ignore, *,
                          planned_work: bool = False,
                          jobs: JobOptions | None = None, power: bool = False) -> AsyncIterator[Environment]:
     """Nodes are connected on first use and disconnected at the end.
 
-    A lab allows every fault that it supports, and real hosts those in the cluster file. With
-    ``planned_work``, a lab's clients send fewer requests, because the operation needs the same CPUs. With
-    ``power``, the BMCs of real hosts must be known.
+    With ``planned_work``, clients that share the nodes' host send fewer requests, because the operation needs
+    the same CPUs. With ``power``, the BMCs must be known unless the location controls the machines.
     """
     from fournines.blueprint.constraints import precedences
     from fournines.cluster.timers.waits import give_up_s
@@ -103,50 +83,49 @@ async def environment_of(opened: Opened, via: Via, ssh_config: Path | None,
     from fournines.drills.observe.roles import finding
     from fournines.drills.run.jobs import job_settings, jobs_of
     from fournines.drills.run.tenant import chosen_paths, preparing, rpc_settings
-    from fournines.lab.lab import Lab
     from fournines.operations.nodes.fenced_compute import return_to_service
     from fournines.transport.pipe import PipeNode
 
-    opened = as_reached(opened, via, ssh_config)
+    opened = opened.with_settings(location.substitute)
     store = opened.store()
     blueprint = opened.blueprint(store)
-    lab = Lab(opened.cluster) if is_lab(opened, via) else None
-    secrets, prefix = opened.secrets(store), lab.inside() if lab else ()
-    low_rates = is_cloud_lab(opened, via)
-    if lab is not None and not low_rates and not await has_room_for_full_rates():
+    machines, shares_host = location.machines(opened.cluster), location.shares_host
+    secrets, prefix = opened.secrets(store), location.client_prefix(opened.cluster)
+    low_rates = location.is_paced(opened.cluster)
+    if shares_host and not low_rates and not await has_room_for_full_rates():
         on_notice("the lab host has little idle CPU, so the clients send fewer requests")
         low_rates = True
     options = tenant or TenantOptions()
-    paths = chosen_paths(options, opened.cluster, in_lab=lab is not None, progress=on_notice)
+    paths = chosen_paths(options, opened.cluster, in_lab=location.is_disposable, progress=on_notice)
     chosen_jobs = job_settings(jobs, jobs_of(opened.cluster), options.flavor) if jobs else None
-    small_flavor = lab is not None and chosen_jobs is not None and JobKind.SERVER in chosen_jobs.kinds
+    small_flavor = shares_host and chosen_jobs is not None and JobKind.SERVER in chosen_jobs.kinds
     needs_tenant = small_flavor or bool(paths - {TenantPath.LISTINGS})
     prepare = preparing(paths, options, prefix, _accounts(opened, secrets), opened.state,
-                        partial(_guest_image, on_notice), small_flavor) if needs_tenant else None
-    can = may_here(opened, via)
-    bmcs = _bmcs(opened, store) if power and lab is None and Capability.POWER in can else {}
-    transports = transports_of(opened, via, ssh_config)
+                        partial(location.guest_image, on_notice), small_flavor) if needs_tenant else None
+    can = location.capabilities(opened.cluster)
+    bmcs = _bmcs(opened, store) if power and not machines.controls and Capability.POWER in can else {}
+    transports = location.transports(opened.cluster)
     nodes = {node: PipeNode(transport) for node, transport in transports.items()}
     resources = resources_of(opened.cluster, opened.timers)
     try:
         yield Environment(
             opened.cluster, transports, nodes, health_of(blueprint, nodes, paced=low_rates),
-            clients_of(opened.cluster, opened.timers, secrets, arp=lab is not None, low_rates=low_rates,
-                       planned_work=planned_work and lab is not None,
+            clients_of(opened.cluster, opened.timers, secrets, arp=shares_host, low_rates=low_rates,
+                       planned_work=planned_work and shares_host,
                        uploads=TenantPath.IMAGES not in options.skip,
                        with_listings=TenantPath.LISTINGS not in options.skip),
-            machines={machine.name: machine for machine in lab.machines} if lab else {},
-            can=can, bmcs=bmcs, members=blueprint.members, pinned=lab.pinned if lab else {},
+            machines=machines.controls,
+            can=can, bmcs=bmcs, members=blueprint.members, pinned=machines.pinned,
             client_prefix=prefix, tenant=prepare,
             rpc=rpc_settings(secrets, opened.cluster) if TenantPath.RPC in paths else None,
             timers={timer.name: timer.shown for timer in opened.timers.values()}, chains=opened.timers.chains,
             views_apart_s=give_up_s(opened.timers),
             find=finding(blueprint, nodes), work=working(blueprint, nodes),
             majorities=majorities_of(opened.cluster, blueprint), configuration=configuration_of(blueprint),
-            made_of={name: driver.value for name, driver in lab.drivers.items()} if lab else {},
+            made_of=machines.made_of,
             mounts=mounts_of(resources), orders=precedences(resources), recheck=recheck_of(blueprint, nodes),
             resume=partial(return_to_service, opened, nodes), jobs=chosen_jobs,
-            reopen=lambda: environment_of(open_cluster(opened.file), via, ssh_config, tenant,
+            reopen=lambda: environment_of(open_cluster(opened.file), location, tenant,
                                           planned_work=planned_work))
     finally:
         await leave(nodes, transports)
@@ -165,15 +144,14 @@ def _bmcs(opened: Opened, store: SecretStore) -> Mapping[str, BmcMachine]:
     return machines
 
 
-async def tenant_resources(opened: Opened, via: Via, on_notice: Notify) -> list[Cleanup]:
+async def tenant_resources(opened: Opened, location: Location, on_notice: Notify) -> list[Cleanup]:
     """The OpenStack resources that drills have created. Only an administrator can delete their flavor."""
     from fournines.drills.clients.fixture_process import run_listing
     from fournines.drills.run.cleanup import Cleanup
-    from fournines.lab.lab import Lab
 
     if "api" not in opened.cluster.layers:
         return []
-    prefix = Lab(opened.cluster).inside() if is_lab(opened, via) else ()
+    prefix = location.client_prefix(opened.cluster)
     tenant, admin = _accounts(opened, opened.secrets(opened.store()))
     cleanups = []
     for account in (tenant, admin):
@@ -200,9 +178,3 @@ def _accounts(opened: Opened, secrets: Mapping[str, str]) -> tuple[KeystoneSetti
     own = own_login(Site(opened.cluster, opened.timers, secrets))
     return drills, replace(drills, user=own.user, password=own.password, project=ADMIN_PROJECT,
                            fallback_user=ADMIN, fallback_password=secrets[ADMIN_SECRET])
-
-
-def _guest_image(on_notice: Notify) -> Path:
-    from fournines.lab.guest import ensure_guest_image
-
-    return ensure_guest_image(lambda event: on_notice(event.message))

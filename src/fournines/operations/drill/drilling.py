@@ -13,12 +13,11 @@ from typing import TYPE_CHECKING, TypeAlias
 
 from fournines.errors import FourninesError, Refused
 from fournines.operations import signals
-from fournines.operations.connection import Via, is_lab
+from fournines.operations.connection import Location, Via
 from fournines.operations.context import Notify, Opened, ignore
 from fournines.operations.drill.drill_environment import (
     check_firewall,
     environment_of,
-    may_here,
     refuse_if_nothing_is_allowed,
     tenant_resources,
 )
@@ -67,8 +66,9 @@ def run_drill(opened: Opened, name: str, *, on: str = "", seed: int | None = Non
     ``result.results`` has the separate verdicts on the fault and on the return.
     """
     (planned,) = select_drill(name, on=on, seed=seed, watch_s=watch_s, expect=expect, during=during).planned
-    (planned,) = _prepare([planned], opened, via, confirm, on_notice)
-    result = signals.run(_run(planned, opened, Path(runs), via, ssh_config, on_notice, tenant, jobs), _HEALED)
+    location = opened.locate(via, ssh_config)
+    (planned,) = _prepare([planned], opened, location, confirm, on_notice)
+    result = signals.run(_run(planned, opened, Path(runs), location, on_notice, tenant, jobs), _HEALED)
     try_report(result.folder, on_notice)
     return result
 
@@ -78,8 +78,9 @@ def run_series(opened: Opened, selection: Selection, *, runs: str | Path = RUNS,
                on_notice: Notify = ignore, tenant: TenantOptions | None = None,
                jobs: JobOptions | None = None) -> tuple[Series, SeriesView]:
     """Run several drills and write their reports. Returns the series and its summary."""
-    selection = replace(selection, planned=_prepare(selection.planned, opened, via, confirm, on_notice))
-    series = signals.run(_run_series(selection, opened, Path(runs), via, ssh_config, on_notice, tenant, jobs),
+    location = opened.locate(via, ssh_config)
+    selection = replace(selection, planned=_prepare(selection.planned, opened, location, confirm, on_notice))
+    series = signals.run(_run_series(selection, opened, Path(runs), location, on_notice, tenant, jobs),
                          _HEALED)
     return series, leave_series_report(series)
 
@@ -91,7 +92,7 @@ def left_in_cluster(opened: Opened, *, via: Via = Via.AUTO,
     from fournines.engine.lock import only_one
 
     with only_one(opened.state, "drill cleanup"):
-        yield signals.run(tenant_resources(opened, via, on_notice), "nothing was deleted")
+        yield signals.run(tenant_resources(opened, opened.locate(via), on_notice), "nothing was deleted")
 
 
 def clean_up(cleanups: Sequence[Cleanup], *, on_notice: Notify = ignore) -> list[str]:
@@ -146,8 +147,9 @@ def select_random(opened: Opened, count: int, *, seed: int | None = None, watch_
     """``count`` drills drawn from all that can run here. The same seed draws the same drills."""
     from fournines.drills.run.suites import at_random
 
-    seed = _seed(seed)
-    suite = at_random(count, seed, may_here(opened, via), opened.cluster, in_lab=is_lab(opened, via))
+    seed, location = _seed(seed), opened.locate(via)
+    suite = at_random(count, seed, location.capabilities(opened.cluster), opened.cluster,
+                      in_lab=location.is_disposable)
     on_notice(suite.summary)
     planned = suite.planned(seed)
     if not planned:
@@ -177,14 +179,14 @@ def _watched(planned: Sequence[Planned], watch_s: float | None) -> Sequence[Plan
     return [replace(item, drill=replace(item.drill, observe_s=watch_s), keep_watch=True) for item in planned]
 
 
-def _prepare(planned: Sequence[Planned], opened: Opened, via: Via, confirm: Confirm | bool,
+def _prepare(planned: Sequence[Planned], opened: Opened, location: Location, confirm: Confirm | bool,
              on_notice: Notify) -> Sequence[Planned]:
     """Get confirmation for real hosts, announce the seeds, and adapt the drills' times to the cluster."""
     from fournines.drills.run.series import seeds
     from fournines.drills.run.tenant import adapted
 
-    check_firewall(opened, via, on_notice)
-    if confirm is not True and not is_lab(opened, via) and any(item.drill.injects for item in planned):
+    check_firewall(opened, location, on_notice)
+    if confirm is not True and not location.is_disposable and any(item.drill.injects for item in planned):
         refuse_if_nothing_is_allowed(planned, opened)
         if not callable(confirm):
             raise Refused(f"this drill would inject faults into the real hosts of {opened.cluster.name}",
@@ -194,8 +196,7 @@ def _prepare(planned: Sequence[Planned], opened: Opened, via: Via, confirm: Conf
                           hint="answer y, or give --yes; fournines lab up builds a lab of the same file")
     if used := seeds(planned):
         on_notice(f"seed {used}")
-    in_lab = is_lab(opened, via)
-    return [replace(item, drill=adapted(item.drill, opened.cluster, in_lab=in_lab,
+    return [replace(item, drill=adapted(item.drill, opened.cluster, in_lab=location.shares_host,
                                         keep_watch=item.keep_watch)) for item in planned]
 
 
@@ -208,12 +209,12 @@ def _switches_power(planned: Sequence[Planned], runs: Path) -> bool:
             or any(undo.act is Act.POWER_ON for undos in armed(runs).values() for undo in undos))
 
 
-async def _run(planned: Planned, opened: Opened, runs: Path, via: Via, ssh_config: Path | None,
+async def _run(planned: Planned, opened: Opened, runs: Path, location: Location,
                on_notice: Notify, tenant: TenantOptions | None, jobs: JobOptions | None) -> Result:
     from fournines.drills.run import preflight, runner
     from fournines.engine.lock import only_one
 
-    async with environment_of(opened, via, ssh_config, tenant, on_notice,
+    async with environment_of(opened, location, tenant, on_notice,
                               planned_work=not planned.drill.injects, jobs=jobs,
                               power=_switches_power([planned], runs)) as env:
         with only_one(opened.state, f"drill {planned.name}"):
@@ -225,12 +226,12 @@ async def _run(planned: Planned, opened: Opened, runs: Path, via: Via, ssh_confi
         return await run()   # without the lock, which the operation that it watches needs
 
 
-async def _run_series(selection: Selection, opened: Opened, runs: Path, via: Via, ssh_config: Path | None,
+async def _run_series(selection: Selection, opened: Opened, runs: Path, location: Location,
                       on_notice: Notify, tenant: TenantOptions | None, jobs: JobOptions | None) -> Series:
     from fournines.drills.run import preflight, series_runner
     from fournines.engine.lock import only_one
 
-    async with environment_of(opened, via, ssh_config, tenant, on_notice, jobs=jobs,
+    async with environment_of(opened, location, tenant, on_notice, jobs=jobs,
                               power=_switches_power(selection.planned, runs)) as env:
         with only_one(opened.state, selection.title):
             await preflight.heal_left_behind(env, runs, on_notice)

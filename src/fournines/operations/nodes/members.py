@@ -19,9 +19,7 @@ from fournines.cluster.wording import proposal
 from fournines.errors import Refused
 from fournines.layers.common.departure import Departure
 from fournines.layers.common.lifecycle import Forget, Prepare
-from fournines.operations.connection import is_lab
 from fournines.operations.nodes import roster
-from fournines.operations.nodes.lab_nodes import discard_machine
 from fournines.operations.nodes.roster import Roster, Survey
 from fournines.operations.nodes.shutdown import running_nodes, stop_services
 from fournines.operations.operation import Apply, Context, Local, Operation, Stage, Steps
@@ -83,21 +81,22 @@ async def _remove(names: tuple[str, ...], context: Context) -> Sequence[Stage]:
                               found.roster.joining)
     departure = _departure(found, leaving, returns=False)
     departure = replace(departure, running=await running_nodes(context, departure))
-    stages = _stages(context, found, after, departure, *_delete_in_lab(context, "machines", others))
+    stages = _stages(context, found, after, departure, *_delete_machines(context, "machines", others))
     if any(isinstance(stage, Apply) for stage in stages):
-        stages += _delete_in_lab(context, "arbitrator", arbitrators)
+        stages += _delete_machines(context, "arbitrator", arbitrators)
     return stages
 
 
-def _delete_in_lab(context: Context, what: str, names: tuple[str, ...]) -> tuple[Stage, ...]:
-    if not names or not is_lab(context.opened, context.via):
+def _delete_machines(context: Context, what: str, names: tuple[str, ...]) -> tuple[Stage, ...]:
+    if not names or not context.location.is_disposable:
         return ()
-    return (Local(f"delete the lab's {what}", partial(_discard, names)),)
+    return (Local(f"delete the {context.location.via}'s {what}", partial(_discard, names)),)
 
 
 async def _discard(names: tuple[str, ...], context: Context) -> None:
+    cluster = context.opened.cluster
     for name in names:
-        await asyncio.to_thread(discard_machine, context.opened, context.via, name, context.notice)
+        await asyncio.to_thread(context.location.discard_machine, cluster, name, context.notice)
 
 
 async def _survey(context: Context, needed: tuple[str, ...]) -> Survey:

@@ -35,9 +35,9 @@ async def running_nodes(context: Context, departure: Departure) -> tuple[str, ..
     """Connect to the removed nodes, and return those that answer. The address may have gone to another
     machine, so a node must also have its name and belong to this cluster."""
     for node in departure.nodes:
-        alone = replace(context.opened, cluster=replace(departure.before, nodes=(node,)))
+        alone = replace(departure.before, nodes=(node,))
         with suppress(LabError):   # its machine has been deleted
-            connection = connected(alone, context.via, context.ssh_config)
+            connection = connected(context.location, alone)
             context.nodes = {**context.nodes, **await context.closing.enter_async_context(connection)}
     names = [name for name in departure.names if name in context.nodes]
     marks = roster.marks_probe(context.blueprint, names)

@@ -11,16 +11,17 @@ from fournines.cluster import rotation
 from fournines.cluster.needs import SecretKind
 from fournines.engine.lock import this_run
 from fournines.errors import Refused
-from fournines.operations.connection import Via, is_lab
+from fournines.operations.connection import Location
 from fournines.operations.record import applied
 from fournines.transport.lock import cluster_lock
 
 if TYPE_CHECKING:
-    from pathlib import Path
 
     from fournines.cluster.secrets import Contents, SecretStore
     from fournines.operations.context import Notify, Opened
     from fournines.transport.node import Node
+
+_IF_SHARED = ". If this store is that of real hosts, build the lab again instead"
 
 
 def locked(opened: Opened, nodes: Mapping[str, Node], what: str) -> AbstractAsyncContextManager[None]:
@@ -28,25 +29,22 @@ def locked(opened: Opened, nodes: Mapping[str, Node], what: str) -> AbstractAsyn
     return cluster_lock(applied.controllers(opened, nodes).values(), this_run(what))
 
 
-async def refuse_outdated_store(opened: Opened, store: SecretStore, nodes: Mapping[str, Node], via: Via,
-                                ssh_config: Path | None, on_notice: Notify) -> None:
+async def refuse_outdated_store(opened: Opened, store: SecretStore, nodes: Mapping[str, Node],
+                                location: Location, on_notice: Notify) -> None:
     """Raises ``Refused``. A store of another deployment is left to the plan, which checks every node."""
     copies = await applied.read(applied.controllers(opened, nodes), store.identity)
-    in_lab = is_lab(opened, via)
-    pull = shlex.join(("fournines", "pull", str(opened.file),
-                       *(("--via", "ssh") if opened.has_lab and not in_lab else ()),
-                       *(("--ssh-config", str(ssh_config)) if ssh_config else ())))
+    pull = shlex.join(("fournines", "pull", str(opened.file), *location.arguments))
     if (record := copies.newest(store.contents)) is None:
         if copies.newest():
             on_notice(f"the controllers were deployed with another secret store. To fetch it: {pull}")
-    elif problem := objection(store.contents, record.secrets, in_lab=in_lab):
-        shared = ". If this store is that of real hosts, build the lab again instead" if in_lab else ""
+    elif problem := objection(store.contents, record.secrets, owns_store=location.owns_store):
+        shared = "" if location.owns_store else _IF_SHARED
         raise Refused(f"the secret store {opened.secrets_file} {problem}\n"
                       f"the cluster's store was recorded by {record.by} at {record.at}",
                       hint=f"nothing was changed. Run {pull}, which keeps a copy of yours{shared}")
 
 
-def objection(ours: Contents, theirs: Contents, *, in_lab: bool) -> str:
+def objection(ours: Contents, theirs: Contents, *, owns_store: bool) -> str:
     """Why a store must not be applied to a cluster that has ``theirs``, or an empty string."""
     serials = f"(serial {ours.serial}, and the cluster has {theirs.serial})"
     if theirs.follows(ours) and ours.serial < theirs.serial:
@@ -58,7 +56,7 @@ def objection(ours: Contents, theirs: Contents, *, in_lab: bool) -> str:
     # Passwords change only in stages, and each stage is recorded. A lab follows its real hosts in one step.
     _, state = theirs.held.get(rotation.SECRET, (None, None))
     prepared = rotation.Rotation.from_json(state).other
-    if not in_lab and any(entry and entry[0] is SecretKind.PASSWORD and entry[1] != prepared.get(name)
+    if owns_store and any(entry and entry[0] is SecretKind.PASSWORD and entry[1] != prepared.get(name)
                           for name, entry in changed.items()):
         return f"has passwords of a rotation that this cluster has not had, as after a restore {serials}"
     return ""

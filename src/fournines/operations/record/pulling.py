@@ -17,8 +17,9 @@ from fournines.engine.lock import only_one
 from fournines.errors import FourninesError, Refused, SecretsError
 from fournines.operations import signals
 from fournines.operations.backup.operator_files import is_below
-from fournines.operations.connection import Via, is_lab, leave, transports_of, transports_of_hosts
+from fournines.operations.connection import Via, leave
 from fournines.operations.context import STORE_NAME, Notify, ignore, open_cluster, state_of
+from fournines.operations.location.choice import named_hosts
 from fournines.operations.record import applied
 from fournines.operations.record.precondition import objection
 from fournines.transport import pipe
@@ -64,13 +65,12 @@ def pull(file: str | os.PathLike[str], hosts: Sequence[str] = (), *, via: Via = 
     written. Of the existing ones only a secret store that ``apply`` would refuse is replaced.
     """
     file = Path(file)
-    if hosts and Via(via) is Via.LAB:
-        raise FourninesError("--from logs in over SSH", hint="leave out --via lab")
     opened = open_cluster(file) if file.exists() else None
     if hosts:
-        transports = transports_of_hosts(hosts, ssh_config, as_root=True)
+        transports, owns_store = named_hosts(hosts, via, ssh_config), True
     elif opened:
-        every = transports_of(opened, via, ssh_config)
+        location = opened.locate(via, ssh_config)
+        every, owns_store = location.transports(opened.cluster), location.owns_store
         transports = {node.name: every[node.name] for node in opened.cluster.controllers}
     else:
         raise FourninesError(f"there is no {file} that names the controllers",
@@ -81,10 +81,9 @@ def pull(file: str | os.PathLike[str], hosts: Sequence[str] = (), *, via: Via = 
         raise Refused(f"the controllers belong to the cluster {record.cluster}, but {file} describes "
                       f"{opened.cluster.name}", hint="name a file that does not exist yet, and use --from")
     state, files = state_of(file, record.cluster), record.files
-    in_lab = opened is not None and not hosts and is_lab(opened, via)
     with only_one(state, f"pull of {record.cluster}"):
         try:   # the cluster file is last, because it cannot be opened without the files that it names
-            done = (_place_store(state / STORE_NAME, record, identity, in_lab=in_lab),
+            done = (_place_store(state / STORE_NAME, record, identity, owns_store=owns_store),
                     *(_place(file.resolve().parent / written, content, state, may_create=is_below(written))
                       for written, content in files.named.items()),
                     _place(file.resolve(), files.cluster_file, state, may_create=True))
@@ -116,7 +115,7 @@ async def _fetch(transports: Mapping[str, Transport], identity: Identity,
                        "the next fournines apply, from the machine that has its secret store")
 
 
-def _place_store(path: Path, record: applied.Record, identity: Identity, *, in_lab: bool) -> PulledFile:
+def _place_store(path: Path, record: applied.Record, identity: Identity, *, owns_store: bool) -> PulledFile:
     sealed = record.files.store
     if not path.exists():
         write_durably(path, sealed)
@@ -125,7 +124,7 @@ def _place_store(path: Path, record: applied.Record, identity: Identity, *, in_l
         return PulledFile(str(path), Outcome.UNCHANGED)
     with suppress(SecretsError):   # a store that cannot be decrypted is replaced too
         ours = decrypt_contents(former, identity, path)
-        if record.is_of(ours) and not objection(ours, record.secrets, in_lab=in_lab):
+        if record.is_of(ours) and not objection(ours, record.secrets, owns_store=owns_store):
             is_same = ours.versions[-1] == record.secrets.versions[-1]
             return PulledFile(str(path), Outcome.UNCHANGED if is_same else Outcome.NEWER)
     aside = _put_aside(path, former, path.parent / "replaced")

@@ -12,28 +12,26 @@ from fournines.errors import Refused
 from fournines.layers.openstack.services.keystone.account import set_administrators_password
 from fournines.layers.openstack.services.keystone.records import ADMIN_SECRET
 from fournines.operations.operation import Context, Local, Operation, Stage, Steps
-from fournines.operations.rotate.fernet_state import refuse_shared_lab
 from fournines.operations.rotate.rotation import update_scheduled_backups
 from fournines.operations.secret_import import keystone_password
 from fournines.operations.settled import pending_changes, require_settled
 
 
-def rotate_admin_password(password_file: Path | None = None, *, on_lab: bool = False) -> Operation:
+def rotate_admin_password(password_file: Path | None = None) -> Operation:
     """Set the password in the file, or a generated one. The present password need not be known.
 
     Raises ``SecretsError`` if the file has no usable password."""
     password = keystone_password(password_file) if password_file else ""
-    return Operation("rotate admin", partial(_stages, password, on_lab),
-                     "Change the administrator's password? Its tokens and its old password stop working")
+    return Operation("rotate admin", partial(_stages, password),
+                     "Change the administrator's password? Its tokens and its old password stop working",
+                     is_rotation=True)
 
 
-async def _stages(password: str, on_lab: bool, context: Context) -> Sequence[Stage]:
+async def _stages(password: str, context: Context) -> Sequence[Stage]:
     opened = context.opened
     if "api" not in opened.cluster.layers:
         raise Refused(f"the cluster {opened.cluster.name} has no Keystone, so it has no administrator",
                       hint="only clusters with the layer api have one")
-    if on_lab:
-        refuse_shared_lab(opened)
     await context.skip_lost_computes("They do not use this password")
     if not context.remembered:   # an unfinished run may have changed the store, which backups hold
         await require_settled(context, await pending_changes(context))

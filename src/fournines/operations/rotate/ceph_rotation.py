@@ -23,7 +23,6 @@ from fournines.layers.nova_compute import ceph_keys
 from fournines.operations.ceph_daemons import HEALTHY_S, Restarts, survey
 from fournines.operations.operation import Apply, Context, Local, Operation, Stage, Steps
 from fournines.operations.rotate.ceph_instances import Detour
-from fournines.operations.rotate.fernet_state import refuse_shared_lab
 from fournines.operations.rotate.rotation import update_scheduled_backups
 from fournines.operations.series import in_turn
 from fournines.operations.settled import pending_changes, require_settled
@@ -32,10 +31,10 @@ from fournines.operations.upgrading.ceph_upgrade import why_it_stays
 _NAME = "rotate ceph-keys"
 
 
-def rotate_ceph_keys(only: Collection[str] = (), *, on_lab: bool = False) -> Operation:
+def rotate_ceph_keys(only: Collection[str] = ()) -> Operation:
     """Replace all keys, or only those of ``clients``, ``daemons`` or ``instances``."""
-    return Operation(" --only ".join((_NAME, *sorted(set(only)))), partial(_stages, only, on_lab),
-                     "Replace these keys?")
+    return Operation(" --only ".join((_NAME, *sorted(set(only)))), partial(_stages, only),
+                     "Replace these keys?", is_rotation=True)
 
 
 def parts(site: Site, held: Collection[str], lost: str = "") -> list[tuple[set[str], Operation]]:
@@ -59,9 +58,7 @@ def parts(site: Site, held: Collection[str], lost: str = "") -> list[tuple[set[s
             for kind, (covered, stages) in every.items() if covered]
 
 
-async def _stages(only: Collection[str], on_lab: bool, context: Context) -> Sequence[Stage]:
-    if on_lab:
-        refuse_shared_lab(context.opened)
+async def _stages(only: Collection[str], context: Context) -> Sequence[Stage]:
     operations = [operation for _, operation in parts(context.site, context.site.secrets)
                   if not only or operation.name.split()[-1] in only]
     if not operations:

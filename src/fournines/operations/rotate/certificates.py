@@ -24,7 +24,6 @@ from fournines.errors import Refused
 from fournines.layers.common import tls
 from fournines.layers.host import expiry
 from fournines.operations.operation import Apply, Context, Local, Operation, Stage, Steps
-from fournines.operations.rotate.fernet_state import refuse_shared_lab
 from fournines.operations.settled import pending_changes, require_settled
 
 _HEALTHY_S = 900.0
@@ -36,17 +35,18 @@ _RESTART = 'test "$(systemctl is-active "$1")" = inactive || systemctl --no-bloc
 _LOAD_OR_RESTART = f'(shift 2; timeout 30 "$@") || {_RESTART}'
 
 
-def replace_ca(*, prepare: bool = False, on_lab: bool = False) -> Operation:
+def replace_ca(*, prepare: bool = False) -> Operation:
     """Move the cluster to a new CA. With ``prepare``, stop once both are trusted and the old one signs."""
-    return Operation("rotate ca", partial(_replacement_stages, _EVERY_CA, prepare, on_lab),
-                     "Add a new CA?" if prepare else "Replace the CA? Clients that lack the new one fail")
+    return Operation("rotate ca", partial(_replacement_stages, _EVERY_CA, prepare),
+                     "Add a new CA?" if prepare else "Replace the CA? Clients that lack the new one fail",
+                     is_rotation=True)
 
 
 def replace_cas(names: Collection[str]) -> Operation:
     """Revoke what these CAs have signed. Without the cluster's own, no client needs a change."""
     if TLS_AUTHORITY in names:
         return replace_ca()
-    return Operation("rotate the computes' CAs", partial(_replacement_stages, sorted(names), False, False))
+    return Operation("rotate the computes' CAs", partial(_replacement_stages, sorted(names), False))
 
 
 def require_tls(context: Context) -> None:
@@ -66,12 +66,9 @@ async def expired(context: Context) -> set[str]:
     return {*expiry.expired(cluster, snapshot), *str(context.remembered.get(_REPAIRING, "")).split()}
 
 
-async def _replacement_stages(cas: Sequence[str], prepare: bool, on_lab: bool,
-                              context: Context) -> Sequence[Stage]:
+async def _replacement_stages(cas: Sequence[str], prepare: bool, context: Context) -> Sequence[Stage]:
     """The first of ``cas`` tells the stage."""
     require_tls(context)
-    if on_lab:
-        refuse_shared_lab(context.opened)
     await context.skip_lost_computes("They get their certificates with the next apply. Until then they "
                                      "cannot reach the controllers, and their instances stay as they are")
     stored, file = context.site.secret(cas[0]), context.opened.file

@@ -22,18 +22,17 @@ from fournines.layers.openstack import data_keys
 from fournines.layers.openstack.data_keys import BARBICAN, DATA_KEYS, DataKeys
 from fournines.layers.openstack.services import heat
 from fournines.operations.operation import Apply, Context, Local, Operation, Stage, Steps
-from fournines.operations.rotate.fernet_state import refuse_shared_lab
 from fournines.operations.rotate.heat_key import rotate_heat_key
 from fournines.operations.rotate.rotation import update_scheduled_backups
 from fournines.operations.series import in_turn
 from fournines.operations.settled import pending_changes, require_settled
 
 
-def rotate_data_keys(only: Collection[str] = (), *, on_lab: bool = False) -> Operation:
+def rotate_data_keys(only: Collection[str] = ()) -> Operation:
     """Replace the keys of Keystone, Barbican and Heat if the cluster has them, or of those in ``only``."""
     name = " --only ".join(("rotate data-keys", *sorted(set(only))))
-    return Operation(name, partial(_stages, only, on_lab),
-                     "Replace these keys, and encrypt the stored data again?")
+    return Operation(name, partial(_stages, only),
+                     "Replace these keys, and encrypt the stored data again?", is_rotation=True)
 
 
 def rotate_key_repositories(only: Collection[str] = tuple(DATA_KEYS)) -> Operation:
@@ -41,10 +40,8 @@ def rotate_key_repositories(only: Collection[str] = tuple(DATA_KEYS)) -> Operati
     return Operation("rotate data-keys", partial(_repository_stages, only))
 
 
-async def _stages(only: Collection[str], on_lab: bool, context: Context) -> Sequence[Stage]:
+async def _stages(only: Collection[str], context: Context) -> Sequence[Stage]:
     chosen = _chosen(context.site, only)
-    if on_lab:
-        refuse_shared_lab(context.opened)
     context.result["services"] = chosen
     operations = []
     if KeyOwner.HEAT in chosen:   # first, because the others cannot apply while it is unfinished

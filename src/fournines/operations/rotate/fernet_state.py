@@ -16,8 +16,9 @@ from fournines.cluster.fernet import LEAST_ACTIVE_KEYS, FernetKeys
 from fournines.durable import write_durably
 from fournines.errors import Refused
 from fournines.layers.openstack.services.keystone import FERNET_SECRET
-from fournines.operations.connection import Via, is_lab
+from fournines.operations.connection import Location, Via
 from fournines.operations.context import Opened
+from fournines.operations.location.choice import has_nodes
 
 if TYPE_CHECKING:
     from fournines.cluster.secrets import SecretStore
@@ -31,7 +32,7 @@ def require_applied(opened: Opened, store: SecretStore) -> None:
     now = _keys_digest(opened, store)
     for via, keys in _noted(opened).items():
         # A lab that is down gets the current keys when it is built again.
-        if keys != now and (via is Via.SSH or opened.has_lab):
+        if keys != now and has_nodes(opened.cluster.name, via):
             raise Refused("the last rotation has not been applied to every node yet",
                           hint=f"fournines apply {opened.file} --via {via}, then rotate again")
 
@@ -49,29 +50,23 @@ def too_early_s(opened: Opened, store: SecretStore) -> float:
     return max(needed_s - age_s, 0.0)
 
 
-def promote_staged_key(opened: Opened, store: SecretStore, via: Via) -> None:
+def promote_staged_key(opened: Opened, store: SecretStore, location: Location) -> None:
     """Rotate the keys in the store. Without a note, the nodes are taken to have those from before."""
     if not _noted(opened):
-        note_keys(opened, store, via)
+        note_keys(opened, store, location)
     store.rotate_fernet_keys(FERNET_SECRET)
 
 
-def note_keys(opened: Opened, store: SecretStore, via: Via) -> None:
-    """Record that the lab, or the real hosts, now have the store's keys."""
-    if now := _keys_digest(opened, store):
-        where = Via.LAB if is_lab(opened, via) else Via.SSH
-        if _noted(opened).get(where) != now:
-            write_durably(opened.state / _NOTE, json.dumps({**_noted(opened), where: now}).encode())
+def note_keys(opened: Opened, store: SecretStore, location: Location) -> None:
+    """Record that the nodes there now have the store's keys."""
+    now, noted = _keys_digest(opened, store), _noted(opened)
+    if now and noted.get(location.via) != now:
+        write_durably(opened.state / _NOTE, json.dumps({**noted, location.via: now}).encode())
 
 
-def has_real_hosts(opened: Opened) -> bool:
-    """Whether the cluster's Keystone has been applied over SSH."""
-    return Via.SSH in _noted(opened)
-
-
-def refuse_shared_lab(opened: Opened) -> None:
-    """Raise ``Refused`` if the lab's secret store is also that of real hosts."""
-    if has_real_hosts(opened):
+def refuse_shared_store(opened: Opened) -> None:
+    """Raise ``Refused`` if Keystone has been applied to real hosts, which then own the store."""
+    if Via.SSH in _noted(opened):
         raise Refused("this lab shares its secret store with real hosts, which would miss the rotation",
                       hint="add --via ssh to rotate on them, or try it with a copy of the cluster file in "
                            "another directory")

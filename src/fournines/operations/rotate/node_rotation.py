@@ -26,17 +26,17 @@ from fournines.operations.context import Opened
 from fournines.operations.operation import Context, Operation, Stage
 from fournines.operations.rotate import administrator, ceph_rotation, certificates, rotation
 from fournines.operations.rotate.data_key_rotation import rotate_key_repositories
-from fournines.operations.rotate.fernet_state import refuse_shared_lab
 from fournines.operations.rotate.heat_key import rotate_heat_key
 from fournines.operations.series import in_turn
 
 _PUBLIC = (OWNER_SECRET, FSID_SECRET, ".ca", ".certificate", ".conf")   # the ends of names that open nothing
 
 
-def rotate_node(name: str, *, on_lab: bool = False) -> Operation:
+def rotate_node(name: str) -> Operation:
     """Rotate what the cluster file gives to that node. Its result names the secrets that stay."""
-    return Operation(f"rotate node {name}", partial(_stages, name, on_lab),
-                     f"Rotate them? {name} gets the new secrets too, so it must be reinstalled or off")
+    return Operation(f"rotate node {name}", partial(_stages, name),
+                     f"Rotate them? {name} gets the new secrets too, so it must be reinstalled or off",
+                     is_rotation=True)
 
 
 def rotations(site: Site, held: set[str], node: str) -> list[tuple[set[str], Operation]]:
@@ -99,13 +99,11 @@ def _held_earlier(context: Context, name: str) -> list[str]:
     return [tls.node_secret(node), *([nova.SERVICE.broker_account.secret] if node.has(COMPUTE) else ())]
 
 
-async def _stages(node: str, on_lab: bool, context: Context) -> Sequence[Stage]:
+async def _stages(node: str, context: Context) -> Sequence[Stage]:
     opened, site = context.opened, context.site
     if node not in (names := [each.name for each in opened.cluster.nodes]):
         raise Refused(f"the cluster {opened.cluster.name} has no node {node}",
                       hint=f"name one of {name_list(names)}. For a removed node, name one with its roles")
-    if on_lab:
-        refuse_shared_lab(opened)
     await context.skip_lost_computes("They keep the old secrets until the next apply")
     held = held_by(opened, site, node) | set(context.remember("held earlier", _held_earlier(context, node)))
     parts = rotations(site, held, node)

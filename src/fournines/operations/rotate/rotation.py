@@ -42,7 +42,6 @@ from fournines.operations.operation import Apply, Context, Local, Operation, Sta
 from fournines.operations.rotate import certificates
 from fournines.operations.rotate.fernet_state import (
     promote_staged_key,
-    refuse_shared_lab,
     require_applied,
     too_early_s,
 )
@@ -70,14 +69,12 @@ SHARED_KEYS = {backends.METADATA_SECRET: "instances get no metadata", migration.
 _FORMER_COOKIE = former_of(COOKIE_SECRET)   # only during a rotation
 
 
-def rotate_passwords(only: Collection[Accounts] = (), *, on_lab: bool = False) -> Operation:
+def rotate_passwords(only: Collection[Accounts] = ()) -> Operation:
     """Move every service to new accounts, or only to those of the kinds in ``only``."""
     async def stages(context: Context) -> Sequence[Stage]:
-        if on_lab:
-            refuse_shared_lab(context.opened)
         return await _password_stages(_passwords_of_kinds(context.site, only), context)
 
-    return Operation("rotate passwords", stages)
+    return Operation("rotate passwords", stages, is_rotation=True)
 
 
 def rotate_passwords_of(names: Collection[str]) -> Operation:
@@ -85,21 +82,23 @@ def rotate_passwords_of(names: Collection[str]) -> Operation:
     return Operation("rotate passwords", partial(_password_stages, names))
 
 
-def rotate_accounts(only: Collection[str] = (), *, on_lab: bool = False) -> Operation:
+def rotate_accounts(only: Collection[str] = ()) -> Operation:
     """Change the passwords of ``FIXED_ACCOUNTS``, or only of those in ``only``. The users keep their IDs."""
     name = " --only ".join(("rotate accounts", *sorted(set(only))))
-    return Operation(name, partial(_account_stages, only, on_lab),
-                     "Change these passwords? The old ones stop working before their services restart")
+    return Operation(name, partial(_account_stages, only),
+                     "Change these passwords? The old ones stop working before their services restart",
+                     is_rotation=True)
 
 
-def rotate_shared_keys(only: Collection[str] = SHARED_KEYS, *, on_lab: bool = False) -> Operation:
+def rotate_shared_keys(only: Collection[str] = SHARED_KEYS) -> Operation:
     """Replace those of ``SHARED_KEYS`` that the cluster has and that are in ``only``."""
-    return Operation("rotate shared-keys", partial(_shared_key_stages, only, on_lab), "Replace these keys?")
+    return Operation("rotate shared-keys", partial(_shared_key_stages, only), "Replace these keys?",
+                     is_rotation=True)
 
 
-def rotate_cookie(*, on_lab: bool = False) -> Operation:
+def rotate_cookie() -> Operation:
     """Replace the brokers' Erlang cookie."""
-    return Operation("rotate cookie", partial(_cookie_stages, on_lab))
+    return Operation("rotate cookie", _cookie_stages, is_rotation=True)
 
 
 def revoke_tokens() -> Operation:
@@ -246,9 +245,7 @@ def fixed_accounts(site: Site) -> dict[str, list[str]]:
             if (found := [name for name in names if name in has])}
 
 
-async def _account_stages(only: Collection[str], on_lab: bool, context: Context) -> Sequence[Stage]:
-    if on_lab:
-        refuse_shared_lab(context.opened)
+async def _account_stages(only: Collection[str], context: Context) -> Sequence[Stage]:
     present = fixed_accounts(context.site)
     kinds = sorted(set(only or present or FIXED_ACCOUNTS))
     if missing := [kind for kind in kinds if kind not in present]:
@@ -265,9 +262,7 @@ async def _account_stages(only: Collection[str], on_lab: bool, context: Context)
     return [*stages, install]
 
 
-async def _shared_key_stages(only: Collection[str], on_lab: bool, context: Context) -> Sequence[Stage]:
-    if on_lab:
-        refuse_shared_lab(context.opened)
+async def _shared_key_stages(only: Collection[str], context: Context) -> Sequence[Stage]:
     names = [name for name in SHARED_KEYS if name in only and name in context.site.secrets]
     if not names:
         raise Refused(f"the cluster {context.opened.cluster.name} has no such keys",
@@ -284,7 +279,7 @@ async def _in_place(context: Context, names: Sequence[str], what: str) -> Sequen
     return [Local(f"generate {what}", partial(_replace, names)), install]
 
 
-async def _cookie_stages(on_lab: bool, context: Context) -> Sequence[Stage]:
+async def _cookie_stages(context: Context) -> Sequence[Stage]:
     """The brokers must have the cookie before an apply writes it, so the store keeps the former one."""
     def former(context: Context) -> str:
         return context.store.get(_FORMER_COOKIE) or context.site.secret(COOKIE_SECRET)
@@ -301,8 +296,6 @@ async def _cookie_stages(on_lab: bool, context: Context) -> Sequence[Stage]:
     if COOKIE_SECRET not in context.site.secrets:
         raise Refused(f"the cluster {cluster.name} does not run RabbitMQ",
                       hint="only clusters with the layer messaging have its cookie")
-    if on_lab:
-        refuse_shared_lab(context.opened)
     await context.skip_lost_computes("They do not use this cookie")
     stages: list[Stage] = []
     if former(context) == context.site.secret(COOKIE_SECRET):
@@ -368,7 +361,7 @@ async def _fernet_stages(install: bool, context: Context) -> Sequence[Stage]:
                        "them")
 
     async def promote(context: Context) -> None:
-        promote_staged_key(opened, context.store, context.via)
+        promote_staged_key(opened, context.store, context.location)
         if not install:
             context.notice(f"rotated; to install the keys on the nodes: fournines apply {opened.file}")
 
@@ -377,7 +370,7 @@ async def _fernet_stages(install: bool, context: Context) -> Sequence[Stage]:
 
 async def _revocation_stages(context: Context) -> Sequence[Stage]:
     async def promote(context: Context) -> None:
-        promote_staged_key(context.opened, context.store, context.via)
+        promote_staged_key(context.opened, context.store, context.location)
 
     context.notice("all tokens are revoked, so users log in again, and long operations such as backups fail")
     again = (Local("promote the staged key again", promote), Apply("install the keys"))

@@ -229,8 +229,7 @@ async def _backup(before: Context) -> list[Stage]:
         context.result["backup"] = before.result
 
     return [Local(f"back up: {stage.title}", partial(run, stage))
-            for stage in await backup(via=before.via, ssh_config=before.ssh_config).stages(before)
-            if isinstance(stage, Local)]
+            for stage in await backup().stages(before) if isinstance(stage, Local)]
 
 
 def _on_each(name: str, nodes: Collection[str], request: Request, why: str) -> Work:

@@ -1,0 +1,1 @@
+"""The implementations of ``connection.Location``, and the choice between them."""
