@@ -20,7 +20,7 @@ def connect(patch: pytest.MonkeyPatch, machines: Machines) -> None:
     folder = machines.file.parent
     patch.setattr("fournines.transport.pipe.PipeNode", lambda transport: machines.nodes[transport.name])
     patch.setattr("fournines.layers.LAYERS", tuple(map(modelled, LAYERS)))
-    patch.setattr("fournines.operations.context.Paths", lambda: Paths(labs=folder / "labs"))
+    patch.setattr("fournines.operations.location.lab.Paths", lambda: Paths(labs=folder / "labs"))
     patch.setenv("HOME", str(folder))
     patch.delenv("FOURNINES_IDENTITY", raising=False)
     patch.chdir(folder)

@@ -63,7 +63,7 @@ async def _blackout(opened: Opened, scratch: Path, run_name: str) -> tuple[float
     store = opened.store()
     lab = Lab(opened.cluster)
     settings = clients_of(opened.cluster, opened.timers, opened.secrets(store))(run_name)
-    async with connected(opened, Via.LAB) as nodes:
+    async with connected(opened.locate(Via.LAB), opened.cluster) as nodes:
         health = health_of(opened.blueprint(store), nodes)
         with HistoryWriter(scratch / "history.jsonl") as record:
             async with client_process(lab.inside(), settings, record, scratch / "clients.log") as clients:

@@ -91,7 +91,7 @@ async def _stall_all(stalls: int, busy_s: float, busy: int, often: float) -> int
     opened = open_cluster(EXAMPLE)
     order = random.Random(SEED)  # noqa: S311 - which node is stalled, not a secret
     total = count = 0
-    async with connected(opened, Via.LAB) as nodes:
+    async with connected(opened.locate(Via.LAB), opened.cluster) as nodes:
         total += await _count("quiet", nodes, 1, lambda: asyncio.sleep(QUIET_S))
         for stall_ms in (200, 500, 1000):
             total += await _count(f"one node frozen for {stall_ms} ms", nodes, stalls,
@@ -154,7 +154,7 @@ async def _saturate(opened: Opened, nodes: Mapping[str, Node], busy_s: float, bu
     requests = [Run(burn, check=False, timeout_s=busy_s + 30)] * busy
     with tempfile.TemporaryDirectory() as folder:
         record = Path(folder, "history.jsonl")
-        async with environment_of(opened, Via.LAB, None) as env:
+        async with environment_of(opened, opened.locate(Via.LAB)) as env:
             periods_s = {path: period_s / often for path, period_s in PERIOD_S.items()}
             # Here the clients are load. With a higher priority than the nodes they would take one of two
             # cores.

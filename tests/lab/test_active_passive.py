@@ -13,7 +13,7 @@ import pytest
 
 from fournines.drills.observe.sampling import sampling
 from fournines.on_node.drills.node_sampler import COROSYNC
-from fournines.operations.connection import Via, leave, transports_of
+from fournines.operations.connection import Via, leave
 from fournines.operations.context import open_cluster
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane, one_at_a_time
@@ -60,7 +60,8 @@ def test_the_password_of_the_bmc_is_in_no_configuration_and_no_log(plane: Contro
 async def test_samplers_report_quorum_and_leave_nothing_running(plane: ControlPlane) -> None:
     leaves = next(name for name in NODES if name not in holders(plane))
     stay = [name for name in NODES if name != leaves]
-    transports = transports_of(open_cluster(plane.file), Via.LAB, None)
+    opened = open_cluster(plane.file)
+    transports = opened.locate(Via.LAB).transports(opened.cluster)
     async with sampling(transports, [ADDRESS], majorities={COROSYNC: dict.fromkeys(NODES, "")}) as samples:
         async def until_all_of(nodes: Sequence[str]) -> None:
             def seen() -> bool:

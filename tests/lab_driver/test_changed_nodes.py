@@ -13,7 +13,6 @@ from fournines.lab.layout import Driver, Layout, Made, read_layout, write_layout
 from fournines.lab.paths import LabPaths, Paths
 from fournines.operations.connection import Via
 from fournines.operations.context import load
-from fournines.operations.nodes.lab_nodes import predates_lab
 from lab_cluster import small_cluster
 
 MADE = Made(Driver.NSPAWN, {}, {})
@@ -48,6 +47,6 @@ def test_a_run_on_an_earlier_lab_is_not_resumed(tmp_path: Path, monkeypatch: pyt
     os.utime(lab.key, (created_s, created_s))
     opened = load(Path(__file__).parents[2] / "examples" / "guide-two-node.yaml")
 
-    assert predates_lab(opened, Via.AUTO, "2026-01-02T03:04:04.999+00:00")
-    assert not predates_lab(opened, Via.AUTO, "2026-01-02T03:04:05+00:00")
-    assert not predates_lab(opened, Via.SSH, "2026-01-01T00:00:00+00:00")
+    assert opened.locate(Via.AUTO).is_newer_than("2026-01-02T03:04:04.999+00:00")
+    assert not opened.locate(Via.AUTO).is_newer_than("2026-01-02T03:04:05+00:00")
+    assert not opened.locate(Via.SSH).is_newer_than("2026-01-01T00:00:00+00:00")

@@ -26,7 +26,8 @@ EXAMPLES = Path(__file__).parents[2] / "examples"
 @pytest.fixture
 def context_of(tmp_path, monkeypatch):
     monkeypatch.setenv("HOME", str(tmp_path))
-    monkeypatch.setattr(api.Opened, "_given_by_lab", lambda *_: {"lab.switches": "a-bmc-password"})
+    monkeypatch.setattr("fournines.operations.location.choice.provided_secrets",
+                        lambda *_: {"lab.switches": "a-bmc-password"})
 
     def make(example: str) -> Context:
         (tmp_path / example).write_text((EXAMPLES / example).read_text())

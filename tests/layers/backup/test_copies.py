@@ -213,8 +213,8 @@ def fetch(nodes: Nodes, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys)
 
     (tmp_path / "out").mkdir()
     monkeypatch.setattr(Streams, "run", on_node)
-    for name in ("transports_of", "transports_of_hosts"):
-        monkeypatch.setattr(f"fournines.operations.backup.fetching.{name}", transports)
+    for name in ("ssh.OverSsh.transports", "choice.transports_of_hosts"):
+        monkeypatch.setattr(f"fournines.operations.location.{name}", transports)
     return fetch
 
 

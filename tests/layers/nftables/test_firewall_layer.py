@@ -13,9 +13,9 @@ from fournines.engine.compile import exchange
 from fournines.errors import ClusterFileError, Refused
 from fournines.layers import LAYERS
 from fournines.layers.nftables import UNIT
-from fournines.operations.connection import Via
 from fournines.operations.context import Opened, open_cluster
 from fournines.operations.drill import drill_environment
+from fournines.operations.location.lab import InLab
 
 EXAMPLES = Path(__file__).parents[3] / "examples"
 
@@ -67,13 +67,11 @@ def test_every_port_that_haproxy_binds_or_connects_to_is_declared(tmp_path: Path
     assert used <= {port.number for port in exchange(cluster.cluster, cluster.timers, LAYERS).ports}
 
 
-def test_a_drill_in_a_lab_is_refused_until_its_clients_are_admitted(tmp_path: Path,
-                                                                    monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(drill_environment, "is_lab", lambda opened, via: True)
+def test_a_drill_in_a_lab_is_refused_until_its_clients_are_admitted(tmp_path: Path) -> None:
     with pytest.raises(Refused, match=r"connect from 192\.168\.42\.254"):
-        drill_environment.check_firewall(opened(tmp_path, "{}"), Via.AUTO, print)
+        drill_environment.check_firewall(opened(tmp_path, "{}"), InLab("none"), print)
     for admitted in (None, "{backend_clients: [192.168.42.252/30]}"):
-        drill_environment.check_firewall(opened(tmp_path, admitted), Via.AUTO, print)
+        drill_environment.check_firewall(opened(tmp_path, admitted), InLab("none"), print)
 
 
 def test_metrics_listen_on_the_node_and_admit_only_their_clients(tmp_path: Path) -> None:
