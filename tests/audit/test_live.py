@@ -15,7 +15,7 @@ from fournines.audit.evaluate import evaluate
 from fournines.audit.live import collect_live, described
 from fournines.blueprint.requests import Failed, ReadTree, Reply, Request, Run
 from fournines.errors import FourninesError, Unreachable
-from fournines.operations.connection import transports_of_hosts
+from fournines.operations.location.ssh import transports_of_hosts
 from fournines.transport.pipe import PipeNode
 from fournines.transport.transport import CommandTransport
 
