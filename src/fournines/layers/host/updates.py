@@ -66,7 +66,7 @@ def parse_updates(reply: JsonValue) -> Updates:
 
 
 def _script(*arguments: str, env: Mapping[str, str], timeout_s: float) -> Run:
-    return Run((*NODE_PYTHON, "-", *arguments), stdin=source("host", SCRIPT), env=env,
+    return Run((*NODE_PYTHON, "-", *arguments), stdin=source("host", "package_updates.py"), env=env,
                timeout_s=timeout_s)
 
 
