@@ -74,7 +74,7 @@ layers:
     tunnel_network: tunnel
     floating_range: 203.0.113.20-203.0.113.90
   api:                              # the OpenStack services
-    services: [keystone, glance, placement, nova, neutron, cinder, barbican, horizon]
+    services: [keystone, glance, placement, cinder, neutron, nova, barbican, horizon]
     standard_flavors: true
     quotas: {}                      # limits for each project's images and other records
     scratch: {}                     # bounded room for staged and converted images

@@ -96,7 +96,7 @@ layers:
         vlans: "100-199,300-310"
         interface: bond2
   api:                              # the OpenStack services
-    services: [keystone, glance, placement, nova, neutron, cinder, octavia, horizon]
+    services: [keystone, glance, placement, cinder, neutron, nova, octavia, horizon]
     region: north
     workers: 4
     standard_flavors: true

@@ -78,7 +78,7 @@ layers:
         vlans: "100-199"
         interface: bond2
   api:                              # the OpenStack services
-    services: [keystone, glance, placement, nova, neutron, cinder, barbican, heat, horizon]
+    services: [keystone, glance, placement, cinder, neutron, nova, barbican, heat, horizon]
     standard_flavors: true
     quotas: {}                      # limits for each project's images and other records
     scratch: {}                     # bounded room for staged and converted images

@@ -80,7 +80,7 @@ layers:
   ovn:                              # tenant networks, routers and floating IPs
     floating_range: 203.0.113.100-203.0.113.200  # TODO: an example; write the allocation pool of the external network
   api:                              # the OpenStack services
-    services: [keystone, glance, placement, nova, neutron, cinder, octavia, horizon, gnocchi, aodh, ceilometer, masakari]
+    services: [keystone, glance, placement, cinder, neutron, nova, octavia, horizon, gnocchi, aodh, ceilometer, masakari]
     notifications: true
     standard_flavors: true
     quotas: {}                      # limits for each project's images and other records

@@ -295,7 +295,7 @@ class _Run:
             self._tell(ActionFailed(action.step, action.node, problem.message, problem.hint or _AGAIN))
             return ActionOutcome.FAILED
         if already:
-            self._tell(ActionSkipped(action.step, action.node, f"already done: {already}"))
+            self._tell(ActionSkipped(action.step, action.node, f"already done: {already}", already_done=True))
             return ActionOutcome.ALREADY
         self._tell(ActionDone(action.step, action.node, self._clock() - began))
         return ActionOutcome.DONE

@@ -65,6 +65,7 @@ class ActionSkipped:
     step: str
     node: str
     because: str
+    already_done: bool = False
 
 
 @dataclass(frozen=True, slots=True)

@@ -15,6 +15,7 @@ from functools import partial
 from fournines.blueprint.contribution import StuckResource
 from fournines.blueprint.operation import Work
 from fournines.blueprint.predicate import Answers, FirstKnown
+from fournines.blueprint.replies import stdout
 from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Snapshot
 from fournines.blueprint.steps import On, Step
@@ -106,7 +107,7 @@ def candidates_probe(site: Site, stuck: Sequence[StuckResource]) -> Probe:
 
     def parse(reply: JsonValue) -> tuple[Candidate, ...]:
         found = []
-        for line in idleness.stdout(reply).splitlines():
+        for line in stdout(reply).splitlines():
             place, number, changed_at, addressed, related = json.loads(line)
             listing = listings[stuck[place].source]
             each = listing.repairs[number]
@@ -168,7 +169,7 @@ def _step(site: Site, candidate: Candidate) -> Step:
         reason += f". Afterwards, {remedy.afterwards}"
     return Step(f"api: {resource.kind} {resource.id}: {remedy.outcome}", On.FIRST,
                 dict.fromkeys(site.controllers, (facts.sql(";\n".join(statements)),)), reason,
-                unless=FirstKnown(site.controllers, facts.NothingStuck(resource.id)),
+                unless=FirstKnown(site.controllers, facts.nothing_stuck(resource.id)),
                 only_if=Answers(facts.PROBE), refusal="the database does not answer; see fournines status")
 
 
@@ -213,8 +214,8 @@ def _has_evidence(site: Site, candidate: Candidate, snapshot: Snapshot) -> bool:
 
 
 def _parse_domains(host: str, reply: JsonValue) -> tuple[domains.Domain, ...]:
-    return domains.parse(host, idleness.stdout(reply))
+    return domains.parse(host, stdout(reply))
 
 
 def _parse_size(reply: JsonValue) -> int:
-    return int(json.loads(idleness.stdout(reply))["size"])
+    return int(json.loads(stdout(reply))["size"])

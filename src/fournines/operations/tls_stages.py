@@ -9,11 +9,11 @@ stage comes before the last: everything moves to the new certificates, and the f
 
 from __future__ import annotations
 
-import base64
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from fournines.blueprint.replies import content
 from fournines.blueprint.requests import FileFacts, JsonValue, ReadFile
 from fournines.blueprint.snapshot import Absent, Gone, Probe, Unreadable
 from fournines.cluster.needs import TLS_AUTHORITY
@@ -119,10 +119,10 @@ def _parse_copies(reply: JsonValue) -> int:
 
 
 def _parse_stage(reply: JsonValue) -> Tls:
-    if not isinstance(reply, dict):
+    if (stored := content(reply)) is None:
         return Tls()
     try:
-        apis, backends = base64.b64decode(str(reply["content"])).decode().split()
+        apis, backends = stored.decode().split()
         return Tls(Stage[apis], Stage[backends])
     except (KeyError, ValueError):
         raise Unreadable(f"{STAGE_FILE} does not name two stages") from None

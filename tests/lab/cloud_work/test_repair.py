@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from fournines.layers.openstack.tenant_work.facts import NothingStuck
+from fournines.layers.openstack.tenant_work.facts import nothing_stuck
 from lab.cloud_work.owner import owner_of_project
 from lab.cloud_work.tenant import member, sql
 from lab.conftest import eventually
@@ -37,7 +37,7 @@ def test_stuck_resources_are_named_and_repaired(plane: ControlPlane) -> None:
         print(status.out, preview.out, preview.err, repaired.out)
 
     assert named in " ".join(status.out.split())
-    assert (verified.code, str(NothingStuck()) in verified.out) == (0, True)
+    assert (verified.code, str(nothing_stuck()) in verified.out) == (0, True)
     assert f'id="{volumes["downloading"]}",kind="volume",project="{tenant.project}"' in metrics
     assert (preview.code, untouched) == (2, sorted(states))
     assert (repaired.code, again.code) == (0, 0), repaired.out + repaired.err

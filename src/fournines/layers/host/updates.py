@@ -105,6 +105,3 @@ def up_to_date() -> Predicate:
         return Judgement(not left, left or "no updates", seen=left)
 
     return Check(PROBE, Updates, "no update is left", judge)
-
-
-UpToDate = up_to_date   # for operations/upgrading/upgrade.py

@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
-import json
 from dataclasses import dataclass
+from typing import Any
 
+from fournines.blueprint import replies
 from fournines.blueprint.operation import Work
 from fournines.blueprint.preconditions import first_entry, no_entry, precondition
 from fournines.blueprint.predicate import Fact, Predicate, Test
-from fournines.blueprint.requests import JsonValue, Run, RunInUnit
+from fournines.blueprint.requests import Run, RunInUnit
 from fournines.blueprint.scripts import source
-from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Gate, On, Step
 from fournines.cluster.fernet import FernetKeys
 from fournines.layers.common.layer import Site
@@ -100,10 +101,6 @@ def _probe_name(keys: DataKeys) -> str:
     return f"api.{keys.service.name} rows with other keys"
 
 
-def _parse(reply: JsonValue) -> OtherRows:
-    printed = reply.get("stdout") if isinstance(reply, dict) else None
-    try:
-        said = json.loads(str(printed))
-        return OtherRows(int(said["count"]), ", ".join(said["ids"]))
-    except (ValueError, KeyError, TypeError):
-        raise Unreadable("not a count of rows") from None
+@replies.json_text("not a count of rows")
+def _parse(said: Any) -> OtherRows:
+    return OtherRows(int(said["count"]), ", ".join(said["ids"]))

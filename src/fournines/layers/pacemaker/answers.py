@@ -191,9 +191,6 @@ def parse_sbd(reply: JsonValue) -> Sbd:
     return Sbd(unit.enabled == "enabled", unit.active == "active")
 
 
-parse_digest = replies.digest   # for arbitrator.py
-
-
 def parse_links(reply: JsonValue) -> Links:
     """From ``corosync-cfgtool -n``: a ``nodeid:`` line for each other node, then its ``LINK:`` lines."""
     node, connected, broken = "", 0, []

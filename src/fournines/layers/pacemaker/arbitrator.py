@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import hashlib
 
+from fournines.blueprint import replies
 from fournines.blueprint.boot_disabled import BootDisabled
 from fournines.blueprint.contribution import Invariant, SecretKind, SecretNeed
 from fournines.blueprint.files import NodeFile
@@ -193,7 +194,7 @@ def probes(site: Site) -> tuple[Probe, ...]:
     notes = {**{node: NOTES["member"] for node in site.controllers},
              **{node: NOTES["arbitrator"] for node in here}}
     imported = Probe(CERTIFICATES, {node: FileFacts((path,)) for node, path in notes.items()},
-                     answers.parse_digest)
+                     replies.digest)
     if not here:
         return (imported,)
     ask = Run(("corosync-qnetd-tool", "-s"), check=False, timeout_s=15.0)

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import base64
 import json
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass
 from enum import StrEnum
 
 from fournines.blueprint.node_names import name_list
+from fournines.blueprint.replies import content
 from fournines.blueprint.requests import JsonValue, ReadFile, WriteFile
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.engine.observe import observe
@@ -58,10 +58,10 @@ def probe(nodes: Sequence[str]) -> Probe:
 
 
 def _parse(reply: JsonValue) -> Progress:
-    if not isinstance(reply, dict):
+    if (stored := content(reply)) is None:
         return Progress()
     try:
-        data = json.loads(base64.b64decode(str(reply["content"])))
+        data = json.loads(stored)
         return Progress(data["archive"], data["name"], Phase(data["phase"]), tuple(data["begun"]),
                         tuple(data["loaded"]), tuple(data.get("unchecked", ())))
     except (KeyError, TypeError, ValueError):

@@ -8,7 +8,6 @@ number is valid. It is empty until the first apply has run all its steps.
 from __future__ import annotations
 
 import asyncio
-import base64
 import json
 from collections.abc import Collection, Iterator, Mapping
 from contextlib import suppress
@@ -16,6 +15,7 @@ from dataclasses import asdict, dataclass, replace
 from ipaddress import IPv4Address
 from typing import TYPE_CHECKING
 
+from fournines.blueprint import replies
 from fournines.blueprint.node_names import name_list
 from fournines.blueprint.requests import Failed, FileFacts, JsonValue, ReadFile, WriteFile
 from fournines.blueprint.snapshot import Absent, Probe, Unreadable
@@ -67,10 +67,10 @@ class Roster:
 
 def parse_roster(reply: JsonValue) -> Roster:
     """The serial number is 0 if the node has no record."""
-    if not isinstance(reply, dict):
+    if (stored := replies.content(reply)) is None:
         return Roster()
     try:
-        data = json.loads(base64.b64decode(str(reply["content"])))
+        data = json.loads(stored)
         nodes = tuple(Node(str(each["name"]),
                            {name: IPv4Address(text) for name, text in each["addresses"].items()},
                            arbitrator=bool(each["arbitrator"]), reach=Reach(**each["reach"]),
@@ -236,8 +236,7 @@ def marks_probe(blueprint: Blueprint, nodes: Collection[str]) -> Probe:
 async def _unrecorded(cluster: Cluster, observers: Mapping[str, Connection]) -> Roster:
     """The members of a cluster that an earlier version deployed: the nodes in a controller's /etc/hosts."""
     def parse(reply: JsonValue) -> frozenset[str]:
-        content = str(reply["content"]) if isinstance(reply, dict) else ""
-        text = base64.b64decode(content).decode(errors="replace")
+        text = (replies.content(reply) or b"").decode(errors="replace")
         return frozenset(text.split() if text.startswith(notice()) else ())
 
     hosts = Probe(_NAMES, dict.fromkeys(observers, ReadFile(HOSTS_FILE)), parse)

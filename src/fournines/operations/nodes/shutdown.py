@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import replace
 
+from fournines.blueprint import replies
 from fournines.blueprint.operation import Work
 from fournines.blueprint.predicate import Fact
 from fournines.blueprint.requests import JsonValue, Run, UnitFacts
@@ -80,4 +81,4 @@ def _groups(site: Site) -> Iterator[tuple[str, tuple[str, ...]]]:
 
 
 def _parse_host_name(reply: JsonValue) -> str:
-    return str(reply.get("stdout") if isinstance(reply, dict) else "").strip().partition(".")[0]
+    return replies.stripped(reply).partition(".")[0]

@@ -11,9 +11,10 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import TypeAlias, cast
 
+from fournines.blueprint import replies
 from fournines.blueprint.operation import Work
 from fournines.blueprint.requests import JsonValue, Run
-from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import On, Step
 from fournines.cluster.topology import COMPUTE
 from fournines.errors import Refused
@@ -44,10 +45,8 @@ def _process(domain: Domain) -> str:
 
 
 def _parse(reply: JsonValue) -> tuple[Domain, ...]:
-    try:
-        return domains.parse("", str(reply["stdout"]) if isinstance(reply, dict) else "")
-    except (ValueError, KeyError) as problem:
-        raise Unreadable(f"not a list of domains: {problem}") from None
+    with replies.or_unreadable("not a list of domains"):
+        return domains.parse("", replies.stdout(reply))
 
 
 @dataclass

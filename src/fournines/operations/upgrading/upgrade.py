@@ -12,6 +12,7 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import NamedTuple
 
+from fournines.blueprint import replies
 from fournines.blueprint.contribution import Contribution
 from fournines.blueprint.node_names import name_list
 from fournines.blueprint.operation import Work, can_spare
@@ -30,7 +31,7 @@ from fournines.errors import Refused
 from fournines.layers import LAYERS
 from fournines.layers.common.layer import Site
 from fournines.layers.host import updates
-from fournines.layers.host.updates import Update, Updates, UpToDate
+from fournines.layers.host.updates import Update, Updates, up_to_date
 from fournines.operations.checking.advisories import mention
 from fournines.operations.nodes.maintenance import drain_stages, drained, reboot_stages, resume_stages
 from fournines.operations.operation import Apply, Context, Local, Operation, Stage, Steps
@@ -172,8 +173,7 @@ async def _lacks_environment(context: Context, environment: Environment) -> bool
     """Whether a node that has the release has it from another lock. The controllers' units may be current."""
     request = Run(("readlink", environment.link), check=False)
     nodes = [node for node in context.nodes if node not in context.skipped]
-    probe = Probe("node.environment", dict.fromkeys(nodes, request),
-                  lambda reply: str(reply.get("stdout", "")).strip() if isinstance(reply, dict) else "")
+    probe = Probe("node.environment", dict.fromkeys(nodes, request), replies.stripped)
     targets = (await context.observe([probe])).known(probe.name).values()
     return any(target and not environment.root.endswith(f"/{target}") for target in targets)
 
@@ -232,7 +232,8 @@ def _stopped_at(context: Context) -> _Turn | None:
 def _download(pending: Mapping[str, Sequence[Update]]) -> list[Stage]:
     step = Step("packages: download the updates", On.EACH,
                 {node: updates.download(packages) for node, packages in pending.items()},
-                why="a failing mirror or a full disk is found before any node is drained", unless=UpToDate())
+                why="a failing mirror or a full disk is found before any node is drained",
+                unless=up_to_date())
     return [Steps("download the updates", Work((step,), (updates.probe(tuple(pending)),)))] if pending else []
 
 
@@ -294,7 +295,7 @@ def _install(context: Context, parts: Mapping[str, Contribution], node: str,
     step = Step("packages: install the updates", On.EACH,
                 {node: (*stamps, *stops, updates.install(packages))},
                 why=f"they are used by {', '.join(parts)}" if parts else "no layer uses them",
-                unless=UpToDate(), only_if=All(others_ok) if others_ok else None,
+                unless=up_to_date(), only_if=All(others_ok) if others_ok else None,
                 refusal="bring the other members back first (fournines status), then upgrade again")
     spared = can_spare(context.blueprint.members, node) if parts else ()
     return Steps(f"install the updates on {node}", Work((step,), (updates.probe((node,)),), requires=spared))

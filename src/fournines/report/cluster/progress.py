@@ -95,7 +95,7 @@ class ApplyView:
                 self._settled[_layer(event.step)] += 1
                 self._finished(event, line(("done", GOOD), f" in {seconds(event.seconds)}"))
             case ActionSkipped():
-                self._settled[_layer(event.step)] += event.because.startswith("already")
+                self._settled[_layer(event.step)] += event.already_done
                 self._finished(event, line(("skipped", QUIET), f": {event.because}"))
             case ActionFailed():
                 self._failed(event)

@@ -163,9 +163,6 @@ def nothing_stuck(only: str = "") -> Predicate:
     return about_work(f"{only} is not stuck" if only else "no tenant's resource is stuck", problem)
 
 
-NothingStuck = nothing_stuck   # for operations/repair.py
-
-
 def _step(site: Site, correction: Correction) -> Step:
     what = correction.what
     undamaged = about_work(f"there are no {what}",

@@ -5,12 +5,14 @@ from __future__ import annotations
 import json
 from collections.abc import Collection
 from dataclasses import dataclass
+from typing import Any
 
+from fournines.blueprint import replies
 from fournines.blueprint.operation import Work
 from fournines.blueprint.predicate import All, Fact, OnEvery, Predicate, Test
 from fournines.blueprint.requests import JsonValue, Request, Run, Unit, UnitFacts
 from fournines.blueprint.scripts import source
-from fournines.blueprint.snapshot import Probe, Unreadable
+from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Gate, On, Step
 from fournines.layers.common.layer import Site
 from fournines.layers.openstack import settings
@@ -69,20 +71,10 @@ def _script(site: Site, action: str, other_keys: Collection[str], timeout_s: flo
                timeout_s=timeout_s)
 
 
-def _parse_values(reply: JsonValue) -> Values:
-    printed = reply.get("stdout") if isinstance(reply, dict) else None
-    try:
-        said = json.loads(str(printed))
-        return Values(int(said["former"]), int(said["unreadable"]), ", ".join(said["rows"]))
-    except (ValueError, KeyError, TypeError):
-        raise Unreadable("not a count of values") from None
+@replies.json_text("not a count of values")
+def _parse_values(said: Any) -> Values:
+    return Values(int(said["former"]), int(said["unreadable"]), ", ".join(said["rows"]))
 
 
 def _parse_running(reply: JsonValue) -> tuple[str, ...]:
-    if not isinstance(reply, dict):
-        raise Unreadable("nothing about the units")
-    running = []
-    for unit, facts in reply.items():
-        if not isinstance(facts, dict) or facts.get("active") not in ("inactive", "failed"):
-            running.append(unit)
-    return tuple(running)
+    return tuple(unit for unit, status in replies.units(reply).items() if not status.is_stopped)
