@@ -39,7 +39,7 @@ def rendered(example: Path) -> dict[str, str]:
     tests/on_node/ocf checks.
     """
     compiled = blueprint(example)
-    scripts = {}
+    scripts = {b"": "empty"}
     for path in sorted(FOLDER.rglob("*")):
         if path.is_file() and path.suffix != ".pyc":
             name = str(path.relative_to(FOLDER))
