@@ -118,7 +118,7 @@ def test_a_reinstalled_compute_gets_its_identity_from_placement(sandbox: Sandbox
 
 RPC = """
 import oslo_messaging
-from fournines.drills.observe import node_rpc
+from fournines.on_node.drills import node_rpc
 transport, url = node_rpc.connect(oslo_messaging, {"config": "/tmp/compute.conf", "vhost": "drills",
                                                    "user": "drills", "password": "not-secret"})
 target = oslo_messaging.Target(topic=node_rpc.TOPIC, server=node_rpc.SERVER)
