@@ -56,7 +56,7 @@ def test_a_program_runs_without_fournines_and_its_traceback_has_the_line(small_p
                               input=scripts.source("lib", "greet.py"), check=False)
 
     assert run("hello").stdout == "HELLO\n"
-    assert 'print(words.shout(*sys.argv[1:]), end="")' in run().stderr
+    assert run().stderr.splitlines()[2].strip() == 'print(words.shout(*sys.argv[1:]), end="")'
 
 
 def test_a_program_changes_only_with_a_module_that_it_imports(small_package):

@@ -36,7 +36,10 @@ def show(_kind: object, error: BaseException, _traceback: object) -> None:
     """The interpreter's own hook looks for the lines of a traceback in files only."""
     import traceback
 
-    traceback.print_exception(type(error), error, error.__traceback__)
+    frames = error.__traceback__
+    while frames and frames.tb_frame.f_globals is globals():   # one of their lines is the whole program
+        frames = frames.tb_next
+    traceback.print_exception(type(error), error, frames)
 
 
 def start(sources: dict[str, str]) -> None:

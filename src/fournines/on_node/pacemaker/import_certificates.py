@@ -11,6 +11,7 @@ import hashlib
 import os
 import re
 import secrets
+import shutil
 import sys
 import tempfile
 from pathlib import Path
@@ -52,7 +53,7 @@ def install(made: Path, place: Path, digest: str, group: str, unit: str) -> str:
     (made / NOTE).write_text((place / NOTE).read_text() if is_replacement else digest + "\n")
     give(made, grp.getgrnam(group).gr_gid)
     if place.exists():
-        place.rename(made.with_name("former"))
+        shutil.move(place, made.with_name("former"))   # overlayfs cannot rename a directory of its image
     made.rename(place)
     if not is_replacement:
         return ""
