@@ -60,7 +60,7 @@ def client(results: list[tuple[int, str]], stop: threading.Event) -> None:
 
 def wait_for_more(results: list[tuple[int, str]], number: int) -> None:
     desired = len(results) + number
-    assert handover.wait(lambda: len(results) >= desired, time.monotonic() + 30), results
+    assert handover.wait_until(lambda: len(results) >= desired, 30, 0.01), results
 
 
 def systemctl() -> Path:
