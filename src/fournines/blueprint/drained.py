@@ -12,8 +12,9 @@ from fournines.blueprint import replies
 from fournines.blueprint.predicate import Evaluation, Predicate
 from fournines.blueprint.requests import ReadFile
 from fournines.blueprint.snapshot import Probe, Snapshot
+from fournines.on_node.lib.drained import DRAINED
 
-MARK, PROBE = "/var/lib/fournines/drained", "host.drained"
+MARK, PROBE = str(DRAINED), "host.drained"
 NO, PARTLY, FULLY = "in service", "partly drained", "drained"
 """The values of the probe. The last two are also the file's content."""
 

@@ -46,7 +46,7 @@ class Location(Protocol):
     via: ClassVar[Via]
     """The value that selects it. State that belongs to these nodes is stored under that name."""
     needs_preflight: ClassVar[bool]
-    """Somebody else has prepared the hosts."""
+    """The operator has prepared the hosts."""
     is_disposable: ClassVar[bool]
     """The machines are made from the cluster file and deleted with their nodes. Faults need no confirmation.
     """
