@@ -13,6 +13,7 @@ from fake_node import FakeNode
 from fournines.blueprint.contribution import Contribution, Exchange, Invariant, Members
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.predicate import All, Evaluation, Fact, OnEvery, OnOthers
+from fournines.blueprint.reasons import about
 from fournines.blueprint.requests import Run, Unit
 from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Gate, On, Service, Step
@@ -32,7 +33,7 @@ class Listed:
 
     def evaluate(self, snapshot, node):
         down = snapshot.value("ctl1", "agent.down")
-        return Evaluation(node not in down if isinstance(down, list) else None, f"{node}: listing")
+        return Evaluation(node not in down if isinstance(down, list) else None, about(node, "listing"))
 
     def __str__(self):
         return "it is listed"

@@ -39,6 +39,10 @@ class FourninesError(Exception):
         self.message = message
         self.hint = hint
 
+    def message_for(self, node: str) -> str:
+        """The message for a place that names the node already."""
+        return self.message
+
 
 class ClusterFileError(FourninesError):
     """The cluster file cannot be used; ``findings`` holds every problem found."""
@@ -96,6 +100,10 @@ class NodeError(FourninesError):
     def __init__(self, node: str, message: str, *, hint: str = "") -> None:
         super().__init__(f"{node}: {message}", hint=hint)
         self.node = node
+        self._what = message
+
+    def message_for(self, node: str) -> str:
+        return self._what if node == self.node else self.message
 
 
 class Unreachable(NodeError):

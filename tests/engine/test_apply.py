@@ -151,7 +151,7 @@ async def test_a_failure_skips_only_dependent_steps(world: World) -> None:
     ended, events = await run(world)
     assert [(event.step, event.node, event.problem) for event in failures(events)] == [
         ("front: configure front.service", "ctl2",
-         "ctl2: write /etc/front.conf (0644 root:root): No space left on device")]
+         "write /etc/front.conf (0644 root:root): No space left on device")]
     assert [(event.step, event.because) for event in events if isinstance(event, StepSkipped)] == [
         ("front: start front.service", "it needs: front: configure front.service")]
     assert all(world.ready(name) for name in NODES)

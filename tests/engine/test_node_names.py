@@ -5,7 +5,8 @@ from __future__ import annotations
 import pytest
 
 from fournines.blueprint import predicate
-from fournines.blueprint.node_names import grouped, name_list
+from fournines.blueprint.node_names import name_list
+from fournines.blueprint.reasons import Reason, listed
 from fournines.blueprint.snapshot import Snapshot
 
 
@@ -23,9 +24,17 @@ def test_long_lists_become_ranges(names, text):
 
 def test_equal_reasons_are_merged_and_the_rest_is_counted():
     nodes = [f"cmp{n}" for n in range(1, 101)]
-    assert grouped((f"{node}: a; {node}: b" for node in nodes), nodes) == ["cmp[1-100]: a; b"]
-    different = grouped((f"{node}: lost {node}" for node in nodes), nodes)
+    equal = listed(Reason(text, node) for node in nodes for text in "ab")
+    assert equal == ["cmp[1-100]: a", "cmp[1-100]: b"]
+    different = listed(Reason(f"lost {node}", node) for node in nodes)
     assert (different[0], different[-1]) == ("cmp1: lost cmp1", "and 88 more")
+
+
+def test_a_text_that_looks_like_a_node_s_reason_stays_whole():
+    quoted = Reason("ctl1: refused; ctl1: closed", "ctl2")
+    evaluation = predicate.Evaluation(False, (Reason("is down", "ctl1"), quoted))
+    assert evaluation.because_for("ctl1") == "is down; ctl2: ctl1: refused; ctl1: closed"
+    assert evaluation.because_for("ctl2") == "ctl1: refused; ctl1: closed; ctl1: is down"
 
 
 @pytest.mark.parametrize(("test", "desired", "found", "text"), [

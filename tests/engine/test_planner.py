@@ -56,15 +56,15 @@ async def test_a_reason_says_what_was_found(world: World) -> None:
     world.asleep.add("ctl2")
     plan = await world.plan(make_blueprint())
     assert [(action.step, action.node, action.reason) for action in plan.actions] == [
-        ("store: start store.service", "ctl2", "ctl2: store.state is joining, expected ready"),
-        ("front: start front.service", "ctl2", "ctl2: store.state is joining, expected ready")]
+        ("store: start store.service", "ctl2", "store.state is joining, expected ready"),
+        ("front: start front.service", "ctl2", "store.state is joining, expected ready")]
 
 
 async def test_an_unanswered_condition_is_checked_again_when_the_step_runs(world: World) -> None:
     plan = await world.plan(make_blueprint())
     account = next(action for action in plan.actions if action.step == "store: make the account")
     assert account.node == "ctl1"
-    assert "store.state is ready (not yet: ctl1: store.state: no answer" in account.precondition
+    assert "store.state is ready (not yet: store.state: no answer" in account.precondition
 
 
 async def test_a_changed_file_restarts_its_service_one_member_at_a_time(world: World) -> None:
@@ -81,7 +81,7 @@ async def test_a_file_edited_on_one_node_restarts_only_there(world: World) -> No
     world.nodes["ctl2"].files["/etc/store/store.conf"] = FakeFile(b"by hand\n")
     plan = await world.plan(make_blueprint())
     assert [(action.step, action.reason) for action in plan.actions] == [
-        ("store: restart store.service", "ctl2: /etc/store/store.conf has other content")]
+        ("store: restart store.service", "/etc/store/store.conf has other content")]
 
 
 async def test_a_member_that_was_not_restarted_after_its_files_changed_is_found_by_its_stamp(
@@ -91,7 +91,7 @@ async def test_a_member_that_was_not_restarted_after_its_files_changed_is_found_
     plan = await world.plan(make_blueprint())
     assert [(action.step, action.reason) for action in plan.actions] == [
         ("store: restart store.service",
-         "ctl2: store.service has not been started with the current configuration")]
+         "store.service has not been started with the current configuration")]
 
 
 async def test_a_file_of_no_service_is_written_without_any_restart(world: World) -> None:
@@ -99,7 +99,7 @@ async def test_a_file_of_no_service_is_written_without_any_restart(world: World)
     world.nodes["ctl3"].files["/etc/store/motd"] = FakeFile(b"welcome\n", mode=0o600)
     plan = await world.plan(make_blueprint())
     assert [(action.step, action.node, action.reason) for action in plan.actions] == [
-        ("store: write files", "ctl3", "ctl3: /etc/store/motd has mode 0600, expected 0644")]
+        ("store: write files", "ctl3", "/etc/store/motd has mode 0600, expected 0644")]
 
 
 async def test_a_unit_that_does_not_run_is_configured_and_started_not_restarted(world: World) -> None:

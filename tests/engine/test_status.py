@@ -88,7 +88,7 @@ def test_members_that_pass_their_health_check_but_cannot_work_are_unhealthy(clou
 def test_a_haproxy_is_unhealthy_if_only_it_reaches_no_server(cloud):
     changes = {"loadbalancer.haproxy": Balancer((), ("keystone",), {})}
     assert cloud(["loadbalancer"], changes, ["ctl2"]).members[0].unhealthy == {
-        "ctl2": "ctl2: HAProxy reaches no server of keystone, although others do"}
+        "ctl2": "HAProxy reaches no server of keystone, although others do"}
     assert cloud(["loadbalancer"], changes).members[0].unhealthy == {}
 
 

@@ -6,6 +6,7 @@ from itertools import pairwise
 import pytest
 
 from fournines.blueprint.predicate import Evaluation
+from fournines.blueprint.reasons import overall
 from fournines.engine import wait
 from fournines.engine.wait import wait_until
 from fournines.errors import GateTimeout, Interrupted
@@ -22,8 +23,8 @@ class Polls:
         return self.evaluations.pop(0) if len(self.evaluations) > 1 else self.evaluations[0]
 
 
-JOINING, SYNCED = Evaluation(False, "state is Joining"), Evaluation(True, "state is Synced")
-UNKNOWN = Evaluation(None, "no answer")
+JOINING, SYNCED = Evaluation(False, overall("state is Joining")), Evaluation(True, overall("state is Synced"))
+UNKNOWN = Evaluation(None, overall("no answer"))
 
 
 async def test_it_returns_as_soon_as_the_condition_holds() -> None:

@@ -9,6 +9,7 @@ import pytest
 from fournines.blueprint import replies
 from fournines.blueprint.check import Check, Judgement
 from fournines.blueprint.predicate import Evaluation
+from fournines.blueprint.reasons import about, overall
 from fournines.blueprint.replies import Completed
 from fournines.blueprint.snapshot import Absent, Gone, Snapshot, Unreadable
 from fournines.engine.observe import consulted
@@ -64,23 +65,23 @@ def test_a_missing_file_is_not_an_empty_one():
 
 def test_a_check_holds_unless_it_finds_a_problem():
     assert IS_EMPTY.evaluate(seen(Queue(0)), "a") == Evaluation(
-        True, "a: the queue is empty", (("a", "test.queue", "the queue is empty"),))
+        True, about("a", "the queue is empty"), (("a", "test.queue", "the queue is empty"),))
     assert IS_EMPTY.evaluate(seen(Queue(2)), "a") == Evaluation(
-        False, "a: 2 messages wait", (("a", "test.queue", "2 messages wait"),))
+        False, about("a", "2 messages wait"), (("a", "test.queue", "2 messages wait"),))
 
 
 @pytest.mark.parametrize(("snapshot", "why"), [(seen(Absent("stopped")), "no answer (stopped)"),
                                                (Snapshot({}, {"a": Gone("off")}), "unreachable (off)")])
 def test_a_check_is_unknown_without_a_value(snapshot, why):
     assert IS_EMPTY.evaluate(snapshot, "a") == Evaluation(
-        None, f"a: test.queue: {why}", (("a", "test.queue", why),))
+        None, about("a", f"test.queue: {why}"), (("a", "test.queue", why),))
 
 
 def test_a_judgement_has_its_own_truth_and_observation():
     check = Check("test.queue", Queue, "the queue is empty", lambda *_: Judgement(None, "it moves", seen=""),
                   fact="waiting", names_node=False)
     assert check.evaluate(seen(Queue(2)), "a") == Evaluation(
-        None, "it moves", (("a", "test.queue.waiting", ""),))
+        None, overall("it moves"), (("a", "test.queue.waiting", ""),))
 
 
 def test_the_engine_finds_the_probe_of_a_check():

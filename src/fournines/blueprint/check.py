@@ -6,8 +6,8 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Generic, TypeVar
 
-from fournines.blueprint.node_names import grouped
 from fournines.blueprint.predicate import Evaluation, Fact, Predicate
+from fournines.blueprint.reasons import Reason, about, overall
 from fournines.blueprint.snapshot import Snapshot
 
 Value = TypeVar("Value")
@@ -39,19 +39,19 @@ class Check(Generic[Value]):
     fact: str = ""
     """Names the observation, after the probe's name. A plan keeps one for each node and name."""
     names_node: bool = True
-    """Whether the reason starts with the node's name. One about the whole cluster does not."""
+    """Whether the reason is about the node, and not about the whole cluster."""
 
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         value = snapshot.value(node, self.probe)
         if not isinstance(value, self.kind):
-            return Evaluation(None, f"{node}: {self.probe}: {value}", ((node, self.probe, str(value)),))
+            return Evaluation(None, about(node, f"{self.probe}: {value}"), ((node, self.probe, str(value)),))
         found = self.problem(value, node)
         if isinstance(found, str):
             found = Judgement(not found, found or self.text)
-        because = f"{node}: {found.because}" if self.names_node else found.because
+        reasons = about(node, found.because) if self.names_node else overall(found.because)
         name = f"{self.probe}.{self.fact}" if self.fact else self.probe
         seen = found.because if found.seen is None else found.seen
-        return Evaluation(found.truth, because, ((node, name, seen),))
+        return Evaluation(found.truth, reasons, ((node, name, seen),))
 
     def __str__(self) -> str:
         return self.text
@@ -82,14 +82,14 @@ class Comparison(Generic[Value]):
                 values[name] = value
                 consulted.append((name, self.fact.name, self.seen(value)))
             else:
-                unknown.append(f"{name}: {self.fact.name}: {value}")
+                unknown.append(Reason(f"{self.fact.name}: {value}", name))
                 consulted.append((name, self.fact.name, str(value)))
         if unknown:
-            return Evaluation(None, "; ".join(grouped(unknown, nodes)), tuple(consulted))
+            return Evaluation(None, tuple(unknown), tuple(consulted))
         found = self.problem(values, node)
         if isinstance(found, str):
             found = Judgement(not found, found or self.text)
-        return Evaluation(found.truth, found.because, tuple(consulted))
+        return Evaluation(found.truth, overall(found.because), tuple(consulted))
 
     def __str__(self) -> str:
         return self.text
@@ -108,7 +108,7 @@ class Described:
         found = self.part.evaluate(snapshot, node)
         if found.truth is None:
             return found
-        return replace(found, because=f"{node}: {self.text if found.truth else self.otherwise}")
+        return replace(found, reasons=about(node, self.text if found.truth else self.otherwise))
 
     def __str__(self) -> str:
         return self.text

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 
 from fournines.blueprint import replies
 from fournines.blueprint.predicate import Evaluation, Predicate
+from fournines.blueprint.reasons import about
 from fournines.blueprint.requests import ReadFile
 from fournines.blueprint.snapshot import Probe, Snapshot
 from fournines.on_node.lib.drained import DRAINED
@@ -53,8 +54,8 @@ class InService:
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         state = snapshot.value(node, PROBE)
         if state in (PARTLY, FULLY):
-            return Evaluation(False, f"{node}: is {state}", ((node, PROBE, str(state)),))
-        return Evaluation(True, f"{node}: is not drained")
+            return Evaluation(False, about(node, f"is {state}"), ((node, PROBE, str(state)),))
+        return Evaluation(True, about(node, "is not drained"))
 
     def __str__(self) -> str:
         return "it is not drained"
@@ -68,7 +69,7 @@ class UnlessDrained:
 
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         serving, inner = InService().evaluate(snapshot, node), self.part.evaluate(snapshot, node)
-        return inner if serving.truth else Evaluation(True, serving.because, serving.consulted)
+        return inner if serving.truth else Evaluation(True, serving.reasons, serving.consulted)
 
     def __str__(self) -> str:
         return str(self.part)
@@ -85,7 +86,7 @@ class DoneOrStopped:
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         inner, state = self.done.evaluate(snapshot, node), snapshot.value(self.drained, PROBE)
         if inner.truth is None and state == FULLY:
-            return Evaluation(True, f"{self.drained}: is {FULLY}", ((self.drained, PROBE, FULLY),))
+            return Evaluation(True, about(self.drained, f"is {FULLY}"), ((self.drained, PROBE, FULLY),))
         return inner
 
     def __str__(self) -> str:

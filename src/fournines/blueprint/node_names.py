@@ -1,9 +1,9 @@
-"""Lists of nodes and of their problems, kept short for clusters with hundreds of nodes."""
+"""Lists of nodes, kept short for clusters with hundreds of nodes."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterable
+from collections.abc import Iterable
 
 IN_FULL = 12
 """Lists up to this length are not shortened."""
@@ -22,32 +22,6 @@ def name_list(names: Iterable[str]) -> str:
     shown = ", ".join(_ranges(prefix, group) for (prefix, _), group in by_prefix.items())
     rest = sum(len(numbers) for _, numbers in runs[IN_FULL:])
     return f"{shown} and {rest} more" if rest else shown
-
-
-def without_node(reason: str, node: str) -> str:
-    """``NODE: reason``, for a place that names the node already."""
-    return reason.removeprefix(f"{node}: ")
-
-
-def with_node(reason: str, node: str) -> str:
-    """``NODE: reason``, unless the reason starts with the node's name."""
-    return reason if reason.startswith(node) else f"{node}: {reason}"
-
-
-def grouped(reasons: Iterable[str], nodes: Collection[str]) -> list[str]:
-    """Shorten a long list of ``NODE: reason``: merge equal reasons, and count what still does not fit."""
-    distinct = list(dict.fromkeys(reasons))
-    if len(distinct) <= IN_FULL:
-        return distinct
-    groups: dict[tuple[str, bool], list[str]] = {}
-    for reason in distinct:
-        node, _, rest = reason.partition(": ")
-        key = (rest.replace(f"; {node}: ", "; "), True) if node in nodes else (reason, False)
-        groups.setdefault(key, []).append(node)
-    lines = [f"{name_list(names)}: {text}" if per_node else text
-             for (text, per_node), names in list(groups.items())[:IN_FULL]]
-    hidden = sum(map(len, list(groups.values())[IN_FULL:]))
-    return [*lines, f"and {hidden} more"] if hidden else lines
 
 
 def _runs(names: Iterable[str]) -> list[tuple[str, list[str]]]:

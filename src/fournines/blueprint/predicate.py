@@ -11,7 +11,8 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Protocol
 
-from fournines.blueprint.node_names import grouped, name_list
+from fournines.blueprint.node_names import name_list
+from fournines.blueprint.reasons import Reason, Reasons, about, listed, of_nodes, overall
 from fournines.blueprint.snapshot import Absent, Gone, Skipped, Snapshot
 
 
@@ -21,10 +22,20 @@ class Evaluation:
 
     truth: bool | None
     """None means unknown."""
-    because: str
-    """The explanation."""
+    reasons: Reasons
     consulted: tuple[tuple[str, str, str], ...] = ()
     """The observations used, as (node, "probe.field", value). They tell whether a saved plan is stale."""
+
+    @property
+    def because(self) -> str:
+        """The reasons in one line."""
+        return "; ".join(listed(self.reasons))
+
+    def because_for(self, node: str) -> str:
+        """The same for a place that names the node already. Other nodes' reasons come last."""
+        own = [Reason(each.text) for each in self.reasons if each.node in (node, "")]
+        others = [each for each in self.reasons if each.node not in (node, "")]
+        return "; ".join(listed((*own, *others)))
 
 
 class Predicate(Protocol):
@@ -82,13 +93,13 @@ class Fact:
         name, value = self.name, self.seen(snapshot, node)
         seen = ((node, name, str(value)),)
         if isinstance(value, Absent | Gone):
-            return Evaluation(None, f"{node}: {name}: {value}", seen)
+            return Evaluation(None, about(node, f"{name}: {value}"), seen)
         truth = self._compare(value)
         if truth:
-            return Evaluation(True, f"{node}: {self}", seen)
+            return Evaluation(True, about(node, f"{self}"), seen)
         expected = _EXPECTED[self.test].format(in_words(self.desired))
         why = f": {Fact(self.probe, self.reason).seen(snapshot, node)}" if self.reason else ""
-        return Evaluation(False, f"{node}: {name} is {in_words(value)}, expected {expected}{why}", seen)
+        return Evaluation(False, about(node, f"{name} is {in_words(value)}, expected {expected}{why}"), seen)
 
     def seen(self, snapshot: Snapshot, node: str) -> object:
         """The observed value, ``Absent`` or ``Gone``."""
@@ -123,8 +134,7 @@ def _join(evaluations: Sequence[Evaluation], truth: bool | None) -> Evaluation:
     """Combine evaluations. The reason comes from those that decided the result."""
     deciding = [item for item in evaluations if item.truth is truth] or list(evaluations)
     consulted = tuple(fact for item in evaluations for fact in item.consulted)
-    reasons = grouped((item.because for item in deciding), {node for node, _, _ in consulted})
-    return Evaluation(truth, "; ".join(reasons), consulted)
+    return Evaluation(truth, tuple(reason for item in deciding for reason in item.reasons), consulted)
 
 
 def _tally(evaluations: Sequence[Evaluation]) -> tuple[int, int]:
@@ -185,7 +195,7 @@ class Surely:
 
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         inner = self.part.evaluate(snapshot, node)
-        return Evaluation(inner.truth is True, inner.because, inner.consulted)
+        return Evaluation(inner.truth is True, inner.reasons, inner.consulted)
 
     def __str__(self) -> str:
         return f"it is known that {self.part}"
@@ -199,7 +209,7 @@ class Not:
 
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         inner = self.part.evaluate(snapshot, node)
-        return Evaluation(None if inner.truth is None else not inner.truth, inner.because, inner.consulted)
+        return Evaluation(None if inner.truth is None else not inner.truth, inner.reasons, inner.consulted)
 
     def __str__(self) -> str:
         return f"not ({self.part})"
@@ -219,8 +229,8 @@ class Answers:
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         value = snapshot.value(node, self.probe)
         truth = None if isinstance(value, Gone) else not isinstance(value, Absent)
-        because = f"{node}: {self.probe} answers" if truth else f"{node}: {self.probe}: {value}"
-        return Evaluation(truth, because, ((node, self.probe, "answers" if truth else str(value)),))
+        reasons = about(node, f"{self.probe} answers" if truth else f"{self.probe}: {value}")
+        return Evaluation(truth, reasons, ((node, self.probe, "answers" if truth else str(value)),))
 
     def __str__(self) -> str:
         return f"{self.probe} answers"
@@ -266,7 +276,7 @@ class OnAnyIncluded:
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         included = [each for each in self.nodes if not isinstance(snapshot.gone.get(each), Skipped)]
         if not included:
-            return Evaluation(True, "no such node is included")
+            return Evaluation(True, overall("no such node is included"))
         return _any([self.part.evaluate(snapshot, each) for each in included])
 
     def __str__(self) -> str:
@@ -302,7 +312,8 @@ class OnExactly:
         more = "" if certain == possible else " (or more)"
         expected = "" if truth else f", expected on {self.count}"
         because = f"{self.part}: on {certain} of {len(self.nodes)}{more}{expected}"
-        return Evaluation(truth, because, tuple(fact for item in evaluated for fact in item.consulted))
+        consulted = tuple(fact for item in evaluated for fact in item.consulted)
+        return Evaluation(truth, overall(because), consulted)
 
     def __str__(self) -> str:
         return f"on exactly {self.count} of {name_list(self.nodes)}: {self.part}"
@@ -320,10 +331,11 @@ class OnAtLeast:
         evaluated = [self.part.evaluate(snapshot, each) for each in self.nodes]
         certain, possible = _tally(evaluated)
         truth = True if certain >= self.count else None if possible >= self.count else False
-        because = [f"{certain} of {len(self.nodes)} qualify, and {self.count} must",
-                   *(item.because for item in evaluated if not item.truth)]
-        return Evaluation(truth, "; ".join(because),
-                          tuple(fact for item in evaluated for fact in item.consulted))
+        reasons = [Reason(f"{certain} of {len(self.nodes)} qualify, and {self.count} must")]
+        for item in evaluated:
+            if not item.truth:
+                reasons += item.reasons
+        return Evaluation(truth, tuple(reasons), tuple(fact for item in evaluated for fact in item.consulted))
 
     def __str__(self) -> str:
         return f"on at least {self.count} of {name_list(self.nodes)}: {self.part}"
@@ -343,13 +355,12 @@ class Agree:
         known = {each: value for each, value in found.items() if not isinstance(value, Absent | Gone)}
         consulted = tuple((each, f"{self.probe}.{self.field}", str(value)) for each, value in found.items())
         if len(set(map(str, known.values()))) > 1:
-            each_value = (f"{each}: {in_words(value)}" for each, value in known.items())
-            values = ", ".join(grouped(each_value, known))
-            return Evaluation(False, f"{self.probe}.{self.field} differs: {values}", consulted)
+            values = ", ".join(listed(Reason(in_words(value), each) for each, value in known.items()))
+            return Evaluation(False, overall(f"{self.probe}.{self.field} differs: {values}"), consulted)
         if len(known) < len(found):
-            silent = (f"{each}: {self.probe}: {value}" for each, value in found.items() if each not in known)
-            return Evaluation(None, "; ".join(grouped(silent, found)), consulted)
-        return Evaluation(True, f"{self.probe}.{self.field} is the same on {name_list(self.nodes)}",
+            silent = {each: f"{self.probe}: {value}" for each, value in found.items() if each not in known}
+            return Evaluation(None, of_nodes(silent), consulted)
+        return Evaluation(True, overall(f"{self.probe}.{self.field} is the same on {name_list(self.nodes)}"),
                           consulted)
 
     def __str__(self) -> str:

@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from fournines.blueprint.predicate import Evaluation, OnExactly
+from fournines.blueprint.reasons import about
 from fournines.blueprint.snapshot import Absent, Gone, Snapshot
 from fournines.blueprint.steps import late_start_of
 from fournines.cluster.timers import Timers
@@ -97,7 +98,7 @@ class Runs:
         if isinstance(own, Placements):
             truth = own.runs(self.resource, node, self.role)
             said = {True: "runs", False: "does not run", None: "may or may not run the failed resource"}
-            return Evaluation(truth, f"{node}: {said[truth]} {self._what}",
+            return Evaluation(truth, about(node, f"{said[truth]} {self._what}"),
                               ((node, RESOURCES, self._seen(own)),))
         consulted = [(node, RESOURCES, str(own))]
         for other in self.nodes:
@@ -105,9 +106,9 @@ class Runs:
             if other != node and isinstance(view, Placements):
                 consulted.append((other, RESOURCES, self._seen(view)))
                 if view.quorate and node in view.offline:
-                    return Evaluation(False, f"{node}: {other} reports it offline", tuple(consulted))
+                    return Evaluation(False, about(node, f"{other} reports it offline"), tuple(consulted))
         reason = str(own) if isinstance(own, Absent | Gone) else "no answer"
-        return Evaluation(None, f"{node}: {self._what}: {reason}", tuple(consulted))
+        return Evaluation(None, about(node, f"{self._what}: {reason}"), tuple(consulted))
 
     def _seen(self, view: Placements) -> str:
         return ", ".join(f"{each.node} {each.role}{' failed' if each.failed else ''}" for each in view.placed

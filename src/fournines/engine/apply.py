@@ -292,7 +292,8 @@ class _Run:
         except Interrupted:
             return ActionOutcome.INTERRUPTED
         except FourninesError as problem:
-            self._tell(ActionFailed(action.step, action.node, problem.message, problem.hint or _AGAIN))
+            what = problem.message_for(action.node)
+            self._tell(ActionFailed(action.step, action.node, what, problem.hint or _AGAIN))
             return ActionOutcome.FAILED
         if already:
             self._tell(ActionSkipped(action.step, action.node, f"already done: {already}", already_done=True))

@@ -97,7 +97,7 @@ async def _probe_node(name: str, node: Node, probes: Sequence[Probe], timeout_s:
         replies = (await _one_by_one(node, requests, timeout_s) if gently
                    else await node.ask(requests, together=True, timeout_s=timeout_s))
     except Unreachable as problem:
-        return Gone(problem.message.removeprefix(f"{name}: "))
+        return Gone(problem.message_for(name))
     return {probe.name: _typed(probe, replies[requests.index(probe.requests[name])]) for probe in probes}
 
 

@@ -37,7 +37,7 @@ class FileChange:
 
     path: str
     drift: str
-    """How it differs from the desired state."""
+    """How it differs from the desired state, such as ``has mode 0644, expected 0640``."""
     diff: str = ""
     """A unified diff with secrets masked. Empty for a new file, a key, or options with secrets."""
     secret: bool = False
@@ -79,6 +79,8 @@ class Action:
     """The condition to wait for afterwards, if there is one."""
     words: Words | None = None
     """None in a plan that an earlier version saved."""
+    is_tentative: bool = False
+    """Whether its need is unknown, and is checked again when the step runs."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -22,7 +22,6 @@ from fournines.engine.review.contents import Comparison, Versions, compare, has_
 from fournines.engine.review.interruptions import interruptions, notice
 from fournines.engine.review.secrecy import References
 from fournines.engine.steps.decide import (
-    CHECKED_AGAIN,
     Decision,
     DecisionKind,
     decide,
@@ -106,8 +105,8 @@ def _after_installing(blueprint: Blueprint, decided: _Decided) -> _Decided:
         disables = any(isinstance(each, Unit) and each.act == "disable" for each in step.do[decision.node])
         if not (disables and decision.node in installing and decision.verdict is DecisionKind.NOTHING):
             return decision
-        return replace(decision, verdict=DecisionKind.ACT,
-                       because=f"{decision.node}: a new package may enable it{CHECKED_AGAIN}")
+        return replace(decision, verdict=DecisionKind.ACT, because="a new package may enable it",
+                       is_tentative=True)
 
     return {step.name: tuple(kept(step, each) for each in decided[step.name]) for step in blueprint.steps}
 
@@ -133,7 +132,8 @@ def _planned(blueprint: Blueprint, step: Step, decisions: Sequence[Decision], sn
             (*first, *(mask(request.describe()) for request in requests if not _is_bookkeeping(request))),
             changes=_changes(blueprint, requests, snapshot, node, diff_of),
             precondition=mask(precondition_now(step.only_if, snapshot, node)) if step.only_if else "",
-            gate=gate, words=_words(step, decision, desired, wording, mask)))
+            gate=gate, words=_words(step, decision, desired, wording, mask),
+            is_tentative=decision.is_tentative))
     batch = 0
     if step.on is On.ROLLING and any(action.node in blueprint.computes for action in actions):
         actions.sort(key=lambda action: action.node in blueprint.computes)
@@ -145,10 +145,9 @@ def _planned(blueprint: Blueprint, step: Step, decisions: Sequence[Decision], sn
 def _words(step: Step, decision: Decision, desired: Words, wording: Wording, mask: Mask) -> Words:
     """``desired`` has the step's conditions, which are the same for every node."""
     node, precondition = decision.node, desired.precondition
-    reason = mask(decision.because).removeprefix(f"{node}: ")   # masking is slow, and this text is cached
+    reason = mask(decision.because)   # masking is slow, and this text is cached
     if step.unless is not None and wording.is_raw(reason):
-        again = CHECKED_AGAIN if reason.endswith(CHECKED_AGAIN) else ""
-        reason = mask(wording.found(step.unless, node)) + again
+        reason = mask(wording.found(step.unless, node))
     unmet = ""
     if step.only_if is not None and wording.holds(step.only_if, node):
         precondition += " (holds)"

@@ -10,6 +10,7 @@ from enum import StrEnum
 from fournines.blueprint.contribution import Members, SelfTest, Singleton, StorageReport, StuckResource
 from fournines.blueprint.drained import drained_nodes
 from fournines.blueprint.predicate import holders
+from fournines.blueprint.reasons import merged
 from fournines.blueprint.snapshot import Snapshot
 from fournines.cluster.topology import Cluster
 from fournines.engine.compile import Blueprint
@@ -169,7 +170,8 @@ def _worst_first(checked: Iterable[Checked]) -> list[Checked]:
 
 
 def _condition(name: str, item: Checked) -> Condition:
-    return Condition(name, item.evaluation.truth, "" if item.evaluation.truth else item.evaluation.because)
+    reason = "" if item.evaluation.truth else "; ".join(merged(item.evaluation.reasons))
+    return Condition(name, item.evaluation.truth, reason)
 
 
 def _services(checked: Sequence[Checked]) -> tuple[Condition, ...]:
@@ -210,7 +212,7 @@ def _members(item: Members, snapshot: Snapshot) -> MembersStatus:
         evaluated |= {node: item.works.evaluate(snapshot, node)
                       for node in item.nodes if evaluated[node].truth}
     healthy = tuple(node for node, evaluation in evaluated.items() if evaluation.truth)
-    unhealthy = {node: evaluation.because for node, evaluation in evaluated.items() if not evaluation.truth}
+    unhealthy = {node: found.because_for(node) for node, found in evaluated.items() if not found.truth}
     return MembersStatus(item.layer, healthy, unhealthy, item.needs)
 
 

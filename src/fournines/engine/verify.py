@@ -9,6 +9,7 @@ from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.drained import drained_nodes
 from fournines.blueprint.node_names import name_list
 from fournines.blueprint.predicate import Evaluation
+from fournines.blueprint.reasons import overall
 from fournines.blueprint.snapshot import Snapshot
 from fournines.engine.compile import Blueprint
 from fournines.engine.observe import consulted
@@ -76,9 +77,9 @@ def first_missing(checked: Sequence[Checked]) -> Evaluation:
     """True if all required invariants hold. Otherwise false, naming the first and counting the rest."""
     wrong = missing(checked)
     if not wrong:
-        return Evaluation(True, "every invariant holds")
+        return Evaluation(True, overall("every invariant holds"))
     more = f", and {len(wrong) - 1} more" if len(wrong) > 1 else ""
-    return Evaluation(False, f"{wrong[0]}{more}")
+    return Evaluation(False, overall(f"{wrong[0]}{more}"))
 
 
 def exit_code(checked: Sequence[Checked]) -> int:

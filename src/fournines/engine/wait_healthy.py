@@ -10,6 +10,7 @@ from functools import partial
 
 from fournines.blueprint import drained
 from fournines.blueprint.predicate import Evaluation
+from fournines.blueprint.reasons import overall
 from fournines.blueprint.snapshot import Skipped, Snapshot
 from fournines.blueprint.steps import Meter
 from fournines.engine.compile import Blueprint
@@ -59,7 +60,7 @@ async def check(blueprint: Blueprint, nodes: Mapping[str, Node], within_s: float
         rechecked = evaluate(unhealthy)
         if not missing(rechecked):
             unhealthy = None
-            return Evaluation(False, CHECKING_AGAIN)
+            return Evaluation(False, overall(CHECKING_AGAIN))
         checked = rechecked
         return first_missing(checked)
 

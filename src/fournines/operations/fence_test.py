@@ -10,6 +10,7 @@ from dataclasses import asdict, dataclass, field, replace
 from functools import partial
 
 from fournines.blueprint.predicate import Evaluation
+from fournines.blueprint.reasons import overall
 from fournines.blueprint.requests import Failed, Reply, Request
 from fournines.cluster.fencing_speed import power_action_s
 from fournines.engine.compile import Blueprint
@@ -176,11 +177,11 @@ class FenceTest:
 
         async def booted() -> Evaluation:
             now = (await self._boot_ids((node,))).get(node)
-            return Evaluation(now is not None, "it does not answer", ())
+            return Evaluation(now is not None, overall("it does not answer"), ())
 
         async def healthy() -> Evaluation:
             problems = missing(await check(self.blueprint, self.nodes, 0.0, None))
-            return Evaluation(not problems, "".join(problems[:1]), ())
+            return Evaluation(not problems, overall("".join(problems[:1])), ())
 
         try:
             self.tell(f"{node}: wait until it has booted")

@@ -126,7 +126,7 @@ def _run(opened: Opened, operation: Operation, via: Via, ssh_config: Path | None
     ended = operate(opened, operation, via=via, ssh_config=ssh_config, on_event=events.append)
     for event in events:
         if isinstance(event, ActionFailed):
-            raise NodeError(event.node, event.problem.removeprefix(f"{event.node}: "), hint=event.hint)
+            raise NodeError(event.node, event.problem, hint=event.hint)
     if ended.outcome != "done":
         raise Interrupted("interrupted", hint="see fournines status, and run the command again if needed")
     return ended.result

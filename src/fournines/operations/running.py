@@ -11,8 +11,9 @@ from datetime import UTC, datetime
 from pathlib import Path
 from urllib.parse import quote
 
-from fournines.blueprint.node_names import grouped, name_list, with_node
+from fournines.blueprint.node_names import name_list
 from fournines.blueprint.operation import Work
+from fournines.blueprint.reasons import listed, of_nodes
 from fournines.durable import make_private_directory, write_durably
 from fournines.engine.apply import ActionOutcome
 from fournines.engine.events import Event, NodeSkipped, OperationBegan, OperationEnded, StageBegan
@@ -269,6 +270,6 @@ def _failures(context: Context) -> list[str]:
     """A line for each cause, with its computes, and then the list of all."""
     if not context.failed:
         return []
-    causes = grouped((with_node(why, node) for node, why in context.failed.items()), context.failed)
+    causes = listed(of_nodes(context.failed))
     return [*(f"failed: {cause}" for cause in causes),
             f"these computes are unfinished, and may be drained: {name_list(context.failed)}"]

@@ -7,7 +7,6 @@ from collections.abc import Sequence
 
 from fournines.engine.plan import Plan
 from fournines.engine.planner import make_plan
-from fournines.engine.steps.decide import CHECKED_AGAIN
 from fournines.errors import Refused
 from fournines.operations.operation import Context
 from fournines.operations.planning import snapshot_for_plan
@@ -22,7 +21,7 @@ async def pending_changes(context: Context) -> Plan:
 
 def first_difference(pending: Plan) -> str | None:
     """The first step that is known to be needed. A plan also has those whose probe did not answer."""
-    known = (action.step for action in pending.actions if not action.reason.endswith(CHECKED_AGAIN))
+    known = (action.step for action in pending.actions if not action.is_tentative)
     return next(known, None)
 
 
@@ -38,8 +37,8 @@ async def require_settled(context: Context, pending: Plan) -> None:
         raise Refused(f"the nodes differ from the cluster file, beginning with {step}",
                       hint=f"nothing was changed. Run fournines apply {context.opened.file} first")
     if pending.actions:
-        reason = pending.actions[0].reason.removesuffix(CHECKED_AGAIN)
-        raise Refused(f"it is unknown whether the nodes match the cluster file: {reason}",
+        first = pending.actions[0]
+        raise Refused(f"it is unknown whether the nodes match the cluster file: {first.node}: {first.reason}",
                       hint="nothing was changed. If the nodes are busy, try again later. Otherwise, see "
                            "fournines verify")
     await context.require_healthy()

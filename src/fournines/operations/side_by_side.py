@@ -59,7 +59,9 @@ async def run(context: Context, stage: SideBySide, on_plan: Callable[[Plan], Non
 
     def tell(event: Event) -> None:
         if isinstance(event, ActionFailed) and event.step in owners:
-            failures.setdefault(owners[event.step], event.problem)
+            compute = owners[event.step]
+            where = "" if event.node == compute else f"on {event.node}: "
+            failures.setdefault(compute, where + event.problem)
         on_event(event)
 
     outcome = await staging.run_steps(context, Steps(stage.title, work), on_plan, tell)

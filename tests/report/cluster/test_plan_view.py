@@ -156,7 +156,7 @@ EVENTS = (ApplyBegan("demo", 3, "the apply of yesterday was not completed (kille
           StepBegan(RESTART, "older files"), ActionBegan(RESTART, "ctl1", "older files"),
           ActionWaiting(RESTART, "ctl1", "ctl1: state is Synced", "ctl1: state is Joiner", 0.5, 60.0),
           ActionDone(RESTART, "ctl1", 12.0), ActionBegan(RESTART, "ctl2", "older files"),
-          ActionFailed(RESTART, "ctl2", "ctl2: no space left", "make room"),
+          ActionFailed(RESTART, "ctl2", "no space left", "make room"),
           StepSkipped("api: start keystone.service", f"it needs: {RESTART}"),
           ApplyEnded("failed", 130.0, 1, 0, 1, 1))
 

@@ -34,7 +34,7 @@ def test_what_is_wrong_is_named_with_its_reason() -> None:
     lines = shown(show_status, Status(
         "demo", ("ctl1", "ctl2", "ctl3"), {"ctl3": "no route to host"},
         (SingletonStatus("vip internal", ("ctl1", "ctl2"), ("ctl3",)), SingletonStatus("writer", (), ())),
-        (MembersStatus("database", ("ctl1",), {"ctl2": "ctl2: state is Joiner", "ctl3": "gone"}, 2),),
+        (MembersStatus("database", ("ctl1",), {"ctl2": "state is Joiner", "ctl3": "gone"}, 2),),
         (Loss("node ctl1", ("ctl1",), ("database",)),)))
     assert lines[0] == "demo is not fully available"
     assert "ctl3 is unreachable: no route to host" in lines

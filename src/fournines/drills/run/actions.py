@@ -10,6 +10,7 @@ from functools import partial
 from typing import TypeVar
 
 from fournines.blueprint.predicate import Evaluation
+from fournines.blueprint.reasons import overall
 from fournines.blueprint.replies import ended
 from fournines.blueprint.requests import Failed, Reply, Request, Run, UnitFacts
 from fournines.drills.faults import effects, node_requests
@@ -83,7 +84,7 @@ async def _come_up(machine: Powered, *, may_be_fenced: bool) -> None:
 
     async def is_on() -> Evaluation:
         power = await asyncio.to_thread(lambda: machine.power)
-        return Evaluation(power != "off", f"its power is {power}")
+        return Evaluation(power != "off", overall(f"its power is {power}"))
 
     while True:
         try:
@@ -104,10 +105,10 @@ async def _answers_again(env: Environment, node: str) -> None:
         try:
             (reply,) = await env.nodes[node].ask([UnitFacts((PACEMAKER_UNIT,))])
         except Unreachable as problem:
-            return Evaluation(False, problem.message)
+            return Evaluation(False, overall(problem.message))
         if isinstance(reply, Failed):   # systemd is not up yet
-            return Evaluation(False, reply.reason)
-        return Evaluation(True, f"{node} answers")
+            return Evaluation(False, overall(reply.reason))
+        return Evaluation(True, overall(f"{node} answers"))
 
     with contextlib.suppress(GateTimeout):
         await wait_until(answers, f"{node} is back", UP_TIMEOUT_S)
@@ -184,7 +185,7 @@ async def await_effect(env: Environment, effect: Effect, injection: Intervention
     async def once() -> Evaluation:
         nonlocal last
         last = await probe(env, effect, injection, before)
-        return Evaluation(last.shown, last.because)
+        return Evaluation(last.shown, overall(last.because))
 
     with contextlib.suppress(GateTimeout):
         await wait_until(once, f"{injection} takes effect", within_s)

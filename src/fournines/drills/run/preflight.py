@@ -6,6 +6,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 from fournines.blueprint.predicate import Evaluation
+from fournines.blueprint.reasons import overall
 from fournines.cluster.topology import Cluster
 from fournines.drills.catalog.cloud import BUILT_IN_CEPH, VOLUME_BACKUPS
 from fournines.drills.catalog.instances import RECOVERY
@@ -40,7 +41,7 @@ async def wait_until_healthy(env: Environment, within_s: float, progress: Progre
         health = await env.health(gently=False)
         polls.append(health)
         seen(health)
-        return Evaluation(not health.broken, str(next(iter(health.broken), "nothing is wrong")))
+        return Evaluation(not health.broken, overall(str(next(iter(health.broken), "nothing is wrong"))))
 
     def tell(wrong: str, waited_s: float) -> None:
         progress(f"waiting up to {within_s:.0f} s until the cluster is healthy: {wrong}")

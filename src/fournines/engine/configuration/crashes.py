@@ -11,6 +11,7 @@ from collections.abc import Sequence
 
 from fournines.blueprint import replies
 from fournines.blueprint.predicate import Evaluation
+from fournines.blueprint.reasons import about
 from fournines.blueprint.requests import (
     Failed,
     ReadFile,
@@ -51,7 +52,7 @@ class Watch:
         [reply] = await self._node.ask([UnitFacts((self._unit,))])
         facts = None if isinstance(reply, Failed) else replies.units(reply).get(self._unit)
         if facts is None:
-            return Evaluation(None, f"{self._node.name}: systemd does not answer")
+            return Evaluation(None, about(self._node.name, "systemd does not answer"))
         now, start = asyncio.get_running_loop().time(), facts.since_monotonic_us
         if start not in self._starts:
             self._starts.add(start)
@@ -63,7 +64,7 @@ class Watch:
                                f"cluster file; journalctl -u {self._unit} has more")
         has_started = not is_down and await self._is_idle(facts.main_pid, now)
         state = "has started" if has_started else "is starting"
-        return Evaluation(has_started, f"{self._node.name}: {self._unit} {state}")
+        return Evaluation(has_started, about(self._node.name, f"{self._unit} {state}"))
 
     async def _is_idle(self, pid: str, now: float) -> bool:
         [reply] = await self._node.ask([ReadFile(f"/proc/{pid}/stat")])

@@ -15,8 +15,6 @@ from fournines.blueprint.snapshot import Snapshot
 from fournines.blueprint.steps import On, Step
 from fournines.engine.steps.desired_state import PathState, file_state, missing_packages
 
-CHECKED_AGAIN = "; checked again when the step runs"
-
 
 class DecisionKind(StrEnum):
     """The result of a decision."""
@@ -33,8 +31,11 @@ class Decision:
     node: str
     verdict: DecisionKind
     because: str
+    """It does not name ``node``."""
     consulted: tuple[tuple[str, str, str], ...] = ()
     """The observations behind it, as in ``Evaluation``."""
+    is_tentative: bool = False
+    """Whether the step is only planned because its need is unknown until it is reached."""
 
 
 def candidates(step: Step) -> tuple[str, ...]:
@@ -64,22 +65,22 @@ def decide_for(step: Step, node: str, snapshot: Snapshot) -> Decision:
     """The decision for one node, regardless of the others."""
     if step.unless is None:
         if node in snapshot.gone:
-            return Decision(node, DecisionKind.UNKNOWN, f"{node}: {snapshot.gone[node]}")
-        return Decision(node, DecisionKind.ACT, f"{node}: runs every time")
+            return Decision(node, DecisionKind.UNKNOWN, str(snapshot.gone[node]))
+        return Decision(node, DecisionKind.ACT, "runs every time")
     evaluation = step.unless.evaluate(snapshot, node)
+    because, consulted = evaluation.because_for(node), evaluation.consulted
     if evaluation.truth is None and cannot_reach(evaluation, snapshot):
-        return Decision(node, DecisionKind.UNKNOWN, evaluation.because, evaluation.consulted)
+        return Decision(node, DecisionKind.UNKNOWN, because, consulted)
     if evaluation.truth is None:
-        return Decision(node, DecisionKind.ACT, evaluation.because + CHECKED_AGAIN, evaluation.consulted)
-    return Decision(node, DecisionKind.NOTHING if evaluation.truth else DecisionKind.ACT, evaluation.because,
-                    evaluation.consulted)
+        return Decision(node, DecisionKind.ACT, because, consulted, is_tentative=True)
+    return Decision(node, DecisionKind.NOTHING if evaluation.truth else DecisionKind.ACT, because, consulted)
 
 
 def _choose_one(step: Step, decisions: Sequence[Decision], snapshot: Snapshot) -> Decision:
     consulted = tuple(dict.fromkeys(fact for decision in decisions for fact in decision.consulted))
 
     def because_of(decision: Decision) -> Decision:
-        return Decision(decision.node, decision.verdict, decision.because, consulted)
+        return replace(decision, consulted=consulted)
 
     for verdict in (DecisionKind.NOTHING, DecisionKind.UNKNOWN):
         for decision in decisions:
@@ -125,5 +126,5 @@ def drift(request: WriteFile | MakeDirectory, snapshot: Snapshot, node: str) -> 
 def precondition_now(predicate: Predicate, snapshot: Snapshot, node: str) -> str:
     """The precondition and its current state, in one line."""
     evaluation = predicate.evaluate(snapshot, node)
-    now = "holds" if evaluation.truth else f"not yet: {evaluation.because}"
+    now = "holds" if evaluation.truth else f"not yet: {evaluation.because_for(node)}"
     return f"{predicate} ({now})"

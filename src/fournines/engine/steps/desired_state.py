@@ -9,6 +9,7 @@ from enum import StrEnum
 from fournines.blueprint import replies
 from fournines.blueprint.files import NodeDirectory, NodeFile, digest
 from fournines.blueprint.predicate import Evaluation, Predicate
+from fournines.blueprint.reasons import about
 from fournines.blueprint.requests import (
     FileFacts,
     JsonValue,
@@ -51,15 +52,15 @@ class PathState:
     def drift_from(self, seen: PathState | None) -> str:
         """Describe how ``seen`` differs from this state, or return an empty string."""
         if seen is None:
-            return f"{self.path} is missing"
+            return "is missing"
         if bool(self.sha256) != bool(seen.sha256):
-            return f"{self.path} is a {'directory' if self.sha256 else 'file'}"
+            return f"is a {'directory' if self.sha256 else 'file'}"
         if self.sha256 != seen.sha256:
-            return f"{self.path} has other content"
+            return "has other content"
         if self.mode != seen.mode:
-            return f"{self.path} has mode {seen.mode:04o}, expected {self.mode:04o}"
+            return f"has mode {seen.mode:04o}, expected {self.mode:04o}"
         if (self.owner, self.group) != (seen.owner, seen.group):
-            return f"{self.path} belongs to {seen.owner}:{seen.group}, expected {self.owner}:{self.group}"
+            return f"belongs to {seen.owner}:{seen.group}, expected {self.owner}:{self.group}"
         return ""
 
     def __str__(self) -> str:
@@ -157,13 +158,13 @@ class FilesAsDesired:
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         table = _table(snapshot, node, FILES)
         if not isinstance(table, dict):
-            return Evaluation(None, f"{node}: files: {table}", ((node, FILES, str(table)),))
+            return Evaluation(None, about(node, f"files: {table}"), ((node, FILES, str(table)),))
         states = [(want, file_state(snapshot, node, want.path)) for want in self.desired.get(node, ())]
         seen = tuple((node, want.path, str(state)) for want, state in states)
-        drifts = [drift for want, state in states if (drift := want.drift_from(state))]
+        drifts = [f"{want.path} {drift}" for want, state in states if (drift := want.drift_from(state))]
         if drifts:
-            return Evaluation(False, f"{node}: {', '.join(drifts)}", seen)
-        return Evaluation(True, f"{node}: files are up to date", seen)
+            return Evaluation(False, about(node, f"{', '.join(drifts)}"), seen)
+        return Evaluation(True, about(node, "files are up to date"), seen)
 
     def __str__(self) -> str:
         return "files are up to date"
@@ -183,7 +184,7 @@ class StartedWith:
             return evaluation
         verb = "was" if evaluation.truth else "has not been"
         return Evaluation(evaluation.truth,
-                          f"{node}: {self.unit} {verb} started with the current configuration",
+                          about(node, f"{self.unit} {verb} started with the current configuration"),
                           evaluation.consulted)
 
     def __str__(self) -> str:
@@ -200,11 +201,11 @@ class PackagesInstalled:
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         table = _table(snapshot, node, PACKAGES)
         if not isinstance(table, dict):
-            return Evaluation(None, f"{node}: packages: {table}", ((node, PACKAGES, str(table)),))
+            return Evaluation(None, about(node, f"packages: {table}"), ((node, PACKAGES, str(table)),))
         missing = missing_packages(snapshot, node, self.names.get(node, ()))
         seen = ((node, PACKAGES, f"missing: {' '.join(missing)}" if missing else "all installed"),)
         because = f"not installed: {' '.join(missing)}" if missing else "packages are installed"
-        return Evaluation(not missing, f"{node}: {because}", seen)
+        return Evaluation(not missing, about(node, because), seen)
 
     def __str__(self) -> str:
         return "packages are installed"
@@ -217,7 +218,7 @@ def _unit(snapshot: Snapshot, node: str, unit: str) -> UnitState | Evaluation:
     if isinstance(state, UnitState):
         return state
     because = str(state) if state is not None else "no answer (not asked)"
-    return Evaluation(None, f"{node}: {unit}: {because}", ((node, unit, because),))
+    return Evaluation(None, about(node, f"{unit}: {because}"), ((node, unit, because),))
 
 
 @dataclass(frozen=True, slots=True)
@@ -232,7 +233,7 @@ class UnitUp:
             return state
         shown = f"{state.active}, {state.enabled or 'not enabled'}"
         enabled = state.enabled in _STARTS_AT_BOOT
-        return Evaluation(state.phase is Phase.UP and enabled, f"{node}: {self.unit} is {shown}",
+        return Evaluation(state.phase is Phase.UP and enabled, about(node, f"{self.unit} is {shown}"),
                           ((node, self.unit, shown),))
 
     def __str__(self) -> str:
@@ -250,7 +251,7 @@ class UnitIn:
         state = _unit(snapshot, node, self.unit)
         if isinstance(state, Evaluation):
             return state
-        return Evaluation(state.phase is self.phase, f"{node}: {self.unit} is {state.active}",
+        return Evaluation(state.phase is self.phase, about(node, f"{self.unit} is {state.active}"),
                           ((node, f"{self.unit} process", str(state.phase)),))
 
     def __str__(self) -> str:
@@ -268,10 +269,10 @@ class When:
         condition, part = self.condition.evaluate(snapshot, node), self.part.evaluate(snapshot, node)
         consulted = (*condition.consulted, *part.consulted)
         if condition.truth is False:
-            return Evaluation(True, condition.because, consulted)
+            return Evaluation(True, condition.reasons, consulted)
         if condition.truth is None and not part.truth:
-            return Evaluation(None, condition.because, consulted)
-        return Evaluation(part.truth, part.because, consulted)
+            return Evaluation(None, condition.reasons, consulted)
+        return Evaluation(part.truth, part.reasons, consulted)
 
     def __str__(self) -> str:
         return f"{self.part}, when {self.condition}"

@@ -10,7 +10,7 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 
-from fournines.blueprint.node_names import grouped, name_list
+from fournines.blueprint.node_names import name_list
 from fournines.blueprint.predicate import (
     Agree,
     All,
@@ -29,6 +29,7 @@ from fournines.blueprint.predicate import (
     Surely,
     Test,
 )
+from fournines.blueprint.reasons import Reason, listed
 from fournines.blueprint.snapshot import Absent, Gone, Snapshot
 from fournines.engine.steps import fact_words
 from fournines.engine.steps.desired_state import When
@@ -149,7 +150,7 @@ class Wording:
         shared: dict[str, list[str]] = {}
         for words, names in nodes.items():
             shared.setdefault("" if names == [node] else f"on {name_list(names)}: ", []).append(words)
-        return "; ".join(grouped((where + ", and ".join(said) for where, said in shared.items()), ()))
+        return "; ".join(listed(Reason(where + ", and ".join(said)) for where, said in shared.items()))
 
     def _causes(self, found: _Cause) -> Iterator[_Cause]:
         parts = self._parts(found.predicate, found.node) if self.is_raw(found.evaluation.because) else []
@@ -179,7 +180,7 @@ class Wording:
     def _said(self, cause: _Cause, beside: Sequence[_Cause]) -> str:
         """``beside`` has all causes on that node."""
         predicate, evaluation = cause.predicate, cause.evaluation
-        because = evaluation.because.removeprefix(f"{cause.node}: ")
+        because = evaluation.because_for(cause.node)
         if not self.is_raw(because):
             return because
         if (evaluation.truth is None or _NO_ANSWER in because) and (why := self._unread(evaluation)):

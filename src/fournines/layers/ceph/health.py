@@ -22,6 +22,7 @@ from fournines.blueprint.predicate import (
     Predicate,
     Test,
 )
+from fournines.blueprint.reasons import about
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run, UnixAsk
 from fournines.blueprint.snapshot import Probe, Snapshot
 from fournines.blueprint.steps import Meter
@@ -314,7 +315,7 @@ class UpAndIn:
         state, local = snapshot.value(node, CLUSTER), [snapshot.value(name, OSDS) for name in self.storage]
         failed = {number for each in local if isinstance(each, LocalOsds) for number in each.failed}
         if isinstance(state, ClusterState) and state.not_serving and failed.issuperset(state.not_serving):
-            return Evaluation(True, f"{node}: only OSDs with a failed disk are down", found.consulted)
+            return Evaluation(True, about(node, "only OSDs with a failed disk are down"), found.consulted)
         return found
 
     def __str__(self) -> str:

@@ -9,6 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from fournines.blueprint.predicate import Evaluation
+from fournines.blueprint.reasons import about, overall
 from fournines.blueprint.snapshot import Snapshot
 
 USAGE = "api.hypervisor usage"
@@ -23,8 +24,8 @@ def _is_listed(snapshot: Snapshot, controllers: tuple[str, ...], probe: str, ent
     """Whether the list has the entry. Unknown, with the reason, if no controller could read it."""
     for controller in snapshot.in_turn(controllers):
         if isinstance(entries := snapshot.value(controller, probe), frozenset):
-            return Evaluation(entry in entries, "")
-    return Evaluation(None, f"{probe}: {snapshot.value(controllers[0], probe)}")
+            return Evaluation(entry in entries, overall(""))
+    return Evaluation(None, overall(f"{probe}: {snapshot.value(controllers[0], probe)}"))
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,7 +40,8 @@ class Registered:
         up = _is_listed(snapshot, self.controllers, self.probe, f"{self.program} {node}")
         if up.truth is None:
             return up
-        return Evaluation(up.truth, f"{node}: {self.program} is {'' if up.truth else 'not '}registered as up")
+        state = "registered as up" if up.truth else "not registered as up"
+        return Evaluation(up.truth, about(node, f"{self.program} is {state}"))
 
     def __str__(self) -> str:
         return f"{self.program} is registered as up"
@@ -58,7 +60,7 @@ class Enabled:
         if disabled.truth is None:
             return disabled
         state = DISABLED if disabled.truth else "enabled"
-        return Evaluation(not disabled.truth, f"{node}: {self.program} is {state}")
+        return Evaluation(not disabled.truth, about(node, f"{self.program} is {state}"))
 
     def __str__(self) -> str:
         return f"{self.program} is enabled"

@@ -14,6 +14,7 @@ from fournines.blueprint import replies
 from fournines.blueprint.contribution import Contribution
 from fournines.blueprint.files import NodeFile, digest
 from fournines.blueprint.predicate import Evaluation, Fact, Predicate
+from fournines.blueprint.reasons import about
 from fournines.blueprint.requests import FileFacts, Request, WriteFile
 from fournines.blueprint.snapshot import Probe, Snapshot
 from fournines.blueprint.steps import Gate, On, Step, restart_of
@@ -304,7 +305,7 @@ class _Loaded:
         if inner.truth is None:
             return inner
         what = "is loaded" if inner.truth else "is new"
-        return Evaluation(inner.truth, f"{node}: the certificate {what}", inner.consulted)
+        return Evaluation(inner.truth, about(node, f"the certificate {what}"), inner.consulted)
 
     def __str__(self) -> str:
         return "the certificate is loaded"

@@ -23,6 +23,7 @@ from fournines.blueprint.predicate import (
     Predicate,
     Test,
 )
+from fournines.blueprint.reasons import about, overall
 from fournines.blueprint.requests import JsonValue, ReadFile, Run, UnixAsk
 from fournines.blueprint.snapshot import Gone, Probe, Snapshot, Unreadable
 from fournines.cluster.topology import Vip
@@ -176,7 +177,7 @@ class RoutedByHolder:
         evaluated = {each: routes.evaluate(snapshot, each) for each in self.holders}
         having = [each for each in self.holders if holding.evaluate(snapshot, each).truth is True]
         if len(having) != 1:
-            return Evaluation(None, f"{len(having)} nodes hold the VIP {self.listener.vip}")
+            return Evaluation(None, overall(f"{len(having)} nodes hold the VIP {self.listener.vip}"))
         return evaluated[having[0]]
 
     def __str__(self) -> str:
@@ -197,23 +198,23 @@ class Balanced:
 
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         if node in self.joining:
-            return Evaluation(True, f"{node} is joining")
+            return Evaluation(True, overall(f"{node} is joining"))
         seen = [self._seen_by(snapshot, each, node) for each in self.balancers]
         consulted = tuple(fact for item in seen for fact in item.consulted)
         for truth in (False, None):
-            if because := "; ".join(item.because for item in seen if item.truth is truth):
-                return Evaluation(truth, because, consulted)
-        return Evaluation(True, f"every HAProxy sends {self.listener} to {node}", consulted)
+            if reasons := tuple(reason for item in seen if item.truth is truth for reason in item.reasons):
+                return Evaluation(truth, reasons, consulted)
+        return Evaluation(True, overall(f"every HAProxy sends {self.listener} to {node}"), consulted)
 
     def _seen_by(self, snapshot: Snapshot, balancer: str, node: str) -> Evaluation:
         view = snapshot.value(balancer, HAPROXY)
         if not isinstance(view, Balancer):
             unknown = isinstance(view, Gone)
-            return Evaluation(None if unknown else True, f"{balancer}: {HAPROXY}: {view}",
+            return Evaluation(None if unknown else True, about(balancer, f"{HAPROXY}: {view}"),
                               ((balancer, HAPROXY, str(view)),))
         member = f"{self.listener}/{node}"
         down = member in view.down and self.listener not in view.unknown
-        return Evaluation(not down, f"{balancer}: HAProxy has {member} marked down",
+        return Evaluation(not down, about(balancer, f"HAProxy has {member} marked down"),
                           ((balancer, f"{HAPROXY}.down", str(view.down)),))
 
     def __str__(self) -> str:
@@ -249,11 +250,11 @@ class ReachesServers:
         views = {each: snapshot.value(each, HAPROXY) for each in self.balancers}
         own = views[node]
         if not isinstance(own, Balancer):
-            return Evaluation(None, f"{node}: {HAPROXY}: {own}", ((node, HAPROXY, str(own)),))
+            return Evaluation(None, about(node, f"{HAPROXY}: {own}"), ((node, HAPROXY, str(own)),))
         lost = [listener for listener in own.empty
                 if any(isinstance(view, Balancer) and listener not in view.empty for view in views.values())]
         because = f"HAProxy reaches no server of {', '.join(lost)}, although others do" if lost else str(self)
-        return Evaluation(not lost, f"{node}: {because}", ((node, f"{HAPROXY}.empty", str(own.empty)),))
+        return Evaluation(not lost, about(node, because), ((node, f"{HAPROXY}.empty", str(own.empty)),))
 
     def __str__(self) -> str:
         return "HAProxy reaches a server of every listener that has one"

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from fournines.blueprint import replies
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.predicate import All, Evaluation, Fact, OnEvery, Test
+from fournines.blueprint.reasons import of_nodes, overall
 from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
 from fournines.cluster.topology import Cluster, Node
@@ -72,15 +73,15 @@ class OneTime:
         clocks = {each: clock for each, clock in seen.items() if isinstance(clock, Clock)}
         own = [each for each, clock in clocks.items() if clock.own]
         outside = [each for each, clock in clocks.items() if clock.outside]
-        unknown = [f"{each}: {CLOCK}: {clock}" for each, clock in seen.items() if each not in clocks]
+        unknown = {each: f"{CLOCK}: {clock}" for each, clock in seen.items() if each not in clocks}
         consulted = tuple((each, CLOCK, str(clock)) for each, clock in seen.items())
         if len(own) > 1 or (own and outside):
             others = f"; with an external source: {', '.join(outside)}" if outside else ""
-            return Evaluation(False, f"no time source, using the local clock: {', '.join(own)}{others}",
-                              consulted)
+            because = f"no time source, using the local clock: {', '.join(own)}{others}"
+            return Evaluation(False, overall(because), consulted)
         if unknown:
-            return Evaluation(None, "; ".join(unknown), consulted)
-        return Evaluation(True, f"all follow {own[0] if own else 'external sources'}", consulted)
+            return Evaluation(None, of_nodes(unknown), consulted)
+        return Evaluation(True, overall(f"all follow {own[0] if own else 'external sources'}"), consulted)
 
     def __str__(self) -> str:
         return f"{', '.join(self.nodes)} have a common time source"

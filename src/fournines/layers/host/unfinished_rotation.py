@@ -6,6 +6,7 @@ from dataclasses import dataclass
 
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.predicate import Evaluation
+from fournines.blueprint.reasons import overall
 from fournines.blueprint.snapshot import Snapshot
 from fournines.cluster.needs import TLS_AUTHORITY
 from fournines.cluster.tls import replacement
@@ -21,7 +22,8 @@ class _Unfinished:
     old: str
 
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        return Evaluation(False, f"it is at the stage {self.stage}, so the old {self.old} may still work")
+        because = f"it is at the stage {self.stage}, so the old {self.old} may still work"
+        return Evaluation(False, overall(because))
 
     def __str__(self) -> str:
         return "the rotation has ended"

@@ -13,6 +13,7 @@ from typing import Any
 from fournines.blueprint import replies
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.predicate import Answers, Evaluation, Fact, OnAny, OnEvery
+from fournines.blueprint.reasons import about
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
 from fournines.blueprint.scripts import source
 from fournines.blueprint.snapshot import Absent, Probe, Snapshot
@@ -165,7 +166,7 @@ class Serves:
         seen = self.seen(snapshot, node)
         truth, reason = (seen.ok, seen.reason) if isinstance(seen, Response) else (None, str(seen))
         because, name = reason or str(self), f"{RESPONSES}.{self.route}.{self.service}"
-        return Evaluation(truth, f"{node}: {because}", ((node, name, because),))
+        return Evaluation(truth, about(node, because), ((node, name, because),))
 
     def __str__(self) -> str:
         return f"{self.service} serves a request{_THROUGH[self.route]}"

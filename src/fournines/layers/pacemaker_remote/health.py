@@ -13,6 +13,7 @@ from fournines.blueprint import replies
 from fournines.blueprint.contribution import Invariant, Members
 from fournines.blueprint.drained import UnlessDrained
 from fournines.blueprint.predicate import All, Evaluation, Fact, OnEvery
+from fournines.blueprint.reasons import about, overall
 from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.resources import Runs
 from fournines.blueprint.snapshot import Probe, Snapshot
@@ -148,12 +149,12 @@ class Watched:
         remotes, silent = _table(snapshot, self.controllers, STATES)
         records, _ = _table(snapshot, self.controllers, RECORDED)
         if remotes is None:
-            return Evaluation(None, f"{node}: {silent}", ((node, STATES, "no answer"),))
+            return Evaluation(None, about(node, silent), ((node, STATES, "no answer"),))
         remote = remotes.get(node)
         holds = remote is not None and remote.watched and not remote.ban
         because = ("Pacemaker watches it" if holds else "is not a remote node of Pacemaker" if remote is None
                    else _unwatched(node, remote, (records or {}).get(node)))
-        return Evaluation(holds, f"{node}: {because}", ((node, STATES, because),))
+        return Evaluation(holds, about(node, because), ((node, STATES, because),))
 
     def __str__(self) -> str:
         return "Pacemaker watches it"
@@ -172,13 +173,14 @@ class NoRecoveryDue:
         records, _ = _table(snapshot, self.controllers, RECORDED)
         name = self.compute
         if remotes is None:
-            return Evaluation(None, f"{name}: {silent}", ((name, STATES, "no answer"),))
+            return Evaluation(None, about(name, silent), ((name, STATES, "no answer"),))
         remote, record = remotes.get(name), (records or {}).get(name)
         if remote is None or (remote.state != "unclean" and remote.ban != "fenced"):
-            return Evaluation(True, f"{name}: is neither lost nor fenced", ((name, STATES, "not fenced"),))
+            return Evaluation(True, about(name, "is neither lost nor fenced"),
+                              ((name, STATES, "not fenced"),))
         ended = remote.state != "unclean" and record is not None and _recovery(remote, record) in ENDED
         because = _unwatched(name, remote, record)
-        return Evaluation(ended, f"{name}: {because}", ((name, STATES, because),))
+        return Evaluation(ended, about(name, because), ((name, STATES, because),))
 
     def __str__(self) -> str:
         return f"no recovery of {self.compute} is due"
@@ -194,7 +196,7 @@ class Registered:
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         records, silent = _table(snapshot, self.controllers, RECORDED)
         if records is None:
-            return Evaluation(None, silent, ((self.controllers[0], RECORDED, "no answer"),))
+            return Evaluation(None, overall(silent), ((self.controllers[0], RECORDED, "no answer"),))
         wrong = []
         for name, record in records.items():
             if record.registered and name not in self.computes:
@@ -202,7 +204,7 @@ class Registered:
             elif not record.registered and record.in_nova and name in self.computes:
                 wrong.append(f"{name} is missing")
         because = f"Masakari's segment: {', '.join(wrong) or 'up to date'}"
-        return Evaluation(not wrong, because, ((self.controllers[0], RECORDED, because),))
+        return Evaluation(not wrong, overall(because), ((self.controllers[0], RECORDED, because),))
 
     def __str__(self) -> str:
         return "Masakari's segment has the computes"

@@ -10,6 +10,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 
 from fournines.blueprint.predicate import Evaluation, OnAny
+from fournines.blueprint.reasons import about, overall
 from fournines.blueprint.resources import Runs
 from fournines.blueprint.snapshot import Snapshot
 from fournines.blueprint.volumes import DISKS, SharedVolume
@@ -56,10 +57,10 @@ class OwnFileSystem:
         consulted = (*((each, f"{DISKS}.{volume.name}", str(value)) for each, value in values.items()),
                      *managed.consulted)
         if node not in seen:
-            return Evaluation(None, f"{node}: {values[node]}", consulted)
+            return Evaluation(None, about(node, f"{values[node]}"), consulted)
         problem = objection(volume, node, seen[node],
                             expected_uuids(volume, seen, managed=managed.truth is True))
-        return Evaluation(not problem, problem or f"{node}: {self}", consulted)
+        return Evaluation(not problem, overall(problem) if problem else about(node, str(self)), consulted)
 
     def __str__(self) -> str:
         return f"{self.volume.disk} has the file system of volume {self.volume.name}"

@@ -126,7 +126,7 @@ def _in_words(change: FileChange) -> str:
         return "replaces what Fournines did not write (see --details)"
     if change.kind == "content":
         return "secret content changes" if change.secret else "content changes"
-    return change.drift.removeprefix(f"{change.path} ")   # the heading has the path
+    return change.drift
 
 
 def _restarts(plan: Plan) -> Iterator[tuple[int, Text]]:

@@ -7,7 +7,8 @@ from dataclasses import replace
 
 from rich.console import Console
 
-from fournines.blueprint.node_names import IN_FULL, grouped, name_list, without_node
+from fournines.blueprint.node_names import IN_FULL, name_list
+from fournines.blueprint.reasons import listed, of_nodes
 from fournines.console import BAD, DOUBTFUL, QUIET, STRONG, count, indented, line
 from fournines.engine.plan import Action, FileChange, Plan, PlannedStep
 from fournines.report.cluster.plan_overview import diff_line, how, option_line, show_overview
@@ -28,8 +29,7 @@ def show_plan(console: Console, plan: Plan, *, raw: bool = False, details: bool 
                 show_step(console, step, raw=raw)
             else:
                 _show_briefly(console, step)
-    reasons = (f"{node}: {reason}" for node, reason in plan.skipped)
-    for reason in grouped(reasons, dict(plan.skipped)):
+    for reason in listed(of_nodes(dict(plan.skipped))):
         console.print(line(("will be skipped: ", DOUBTFUL), reason))
     if plan.blocking:
         show_findings(console, plan.blocking)
@@ -59,17 +59,17 @@ def _show_briefly(console: Console, step: PlannedStep) -> None:
         return
     by_reason: dict[str, list[str]] = {}
     for action in step.actions:
-        reason = _as_shown(action, raw=False).reason.replace(f"{action.node}: ", "")
-        by_reason.setdefault(reason, []).append(action.node)
+        by_reason.setdefault(_as_shown(action, raw=False).reason, []).append(action.node)
     indented(console, line(step.name), 2)
     for reason, names in by_reason.items():
         indented(console, line((f"{name_list(names)}  {reason}", QUIET)), 4)
 
 
 def _as_shown(action: Action, *, raw: bool) -> Action:
-    if raw or (words := action.words) is None:
-        return replace(action, words=None)
-    return replace(action, reason=words.reason, precondition=words.precondition, gate=words.gate, words=None)
+    if not raw and (words := action.words) is not None:
+        action = replace(action, reason=words.reason, precondition=words.precondition, gate=words.gate)
+    again = "; checked again when the step runs" if action.is_tentative else ""
+    return replace(action, reason=action.reason + again, words=None)
 
 
 def _merged(actions: Sequence[Action]) -> Sequence[Action]:
@@ -78,17 +78,13 @@ def _merged(actions: Sequence[Action]) -> Sequence[Action]:
         return actions
     nodes: dict[Action, list[str]] = {}
     for action in actions:
-        own = f"{action.node}: "
-        key = replace(action, node="", reason=action.reason.replace(own, ""),
-                      precondition=action.precondition.replace(own, ""))
-        nodes.setdefault(key, []).append(action.node)
+        nodes.setdefault(replace(action, node=""), []).append(action.node)
     return [replace(action, node=name_list(names)) for action, names in nodes.items()]
 
 
 def _show_action(console: Console, action: Action, *, brief: bool) -> None:
     """With ``brief``, omit the requests, which an earlier node has too."""
-    reason = without_node(action.reason, action.node)
-    indented(console, line((f"{action.node}  ", STRONG), reason), 4)
+    indented(console, line((f"{action.node}  ", STRONG), action.reason), 4)
     if action.precondition:
         indented(console, line(("only if: ", DOUBTFUL), action.precondition), 8)
     if brief:

@@ -12,7 +12,8 @@ from rich.live import Live
 from rich.table import Table
 from rich.text import Text
 
-from fournines.blueprint.node_names import grouped, name_list, without_node
+from fournines.blueprint.node_names import name_list
+from fournines.blueprint.reasons import listed, of_nodes
 from fournines.blueprint.steps import layer_of
 from fournines.console import BAD, DOUBTFUL, GOOD, QUIET, STRONG, count, line, plain_screen, screen, seconds
 from fournines.engine.events import (
@@ -139,7 +140,7 @@ class ApplyView:
         self._running.pop((event.step, event.node), None)
         self._failures += 1
         if self._verbose or self._failures <= _MAX_FAILURES:
-            problem = without_node(event.problem, event.node).replace("\n", "\n      ")
+            problem = event.problem.replace("\n", "\n      ")
             self._console.print(line(f"  {event.node} {event.step} ", ("failed", BAD), f": {problem}"))
             self._console.print(line(("      hint: ", DOUBTFUL), event.hint))
         elif self._failures == _MAX_FAILURES + 1:
@@ -164,8 +165,8 @@ class ApplyView:
             self._console.print(line(("unhealthy: ", BAD), problem))
         if event.missing:
             self._console.print(line(("hint: ", DOUBTFUL), "'fournines verify' shows the remedies"))
-        reasons = [f"{node}: {reason}" for node, reason in self._skipped_nodes.items()]
-        for reason in reasons if self._verbose else grouped(reasons, self._skipped_nodes):
+        reasons = of_nodes(self._skipped_nodes)
+        for reason in map(str, reasons) if self._verbose else listed(reasons):
             self._console.print(line(("skipped: ", DOUBTFUL), reason))
 
     def _ended(self, event: ApplyEnded) -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable, Sequence
 
 from rich.console import Console
@@ -10,7 +9,8 @@ from rich.table import Table
 from rich.text import Text
 
 from fournines.blueprint.contribution import StorageReport, StuckResource
-from fournines.blueprint.node_names import IN_FULL, grouped, name_list, with_node
+from fournines.blueprint.node_names import IN_FULL, name_list
+from fournines.blueprint.reasons import listed, of_nodes
 from fournines.cluster import sizes
 from fournines.cluster.timers import ChainRow, Row
 from fournines.console import BAD, DOUBTFUL, GOOD, QUIET, STRONG, count, line
@@ -63,7 +63,7 @@ def show_status(console: Console, status: Status) -> None:
     if status.services:
         table = plain_table("service", "for clients")
         for service in status.services:
-            table.add_row(service.name, _usable(service, status.nodes))
+            table.add_row(service.name, _usable(service))
         console.print(table)
         console.print()
     if status.singletons:
@@ -135,11 +135,11 @@ def _show_unmet(console: Console, status: Status) -> None:
     for each in shown:
         verdict = ("does not hold: ", BAD) if each.holds is False else (f"{UNKNOWN}: ", DOUBTFUL)
         console.print(line(verdict, each.name))
-        console.print(line((f"  {_merged(each.reason, status.nodes)}", QUIET)))
+        console.print(line((f"  {each.reason}", QUIET)))
     for warning in status.warnings:
         if warning.holds is False:
             console.print(line(("warning, does not hold: ", DOUBTFUL), warning.name))
-            console.print(line((f"  {_merged(warning.reason, status.nodes)}", QUIET)))
+            console.print(line((f"  {warning.reason}", QUIET)))
     failing = sum(each.holds is False for each in status.unmet)
     counts = {"failing": failing, "unknown": len(status.unmet) - failing,
               "with a warning": len(status.warnings)}
@@ -147,21 +147,11 @@ def _show_unmet(console: Console, status: Status) -> None:
         console.print(line((f"invariants: {summary}; see fournines verify", QUIET)))
 
 
-def _merged(reason: str, nodes: Sequence[str]) -> str:
-    """``ctl1: X; ctl2: X`` as ``ctl1, ctl2: X``."""
-    before, *rest = re.split(rf"(?:^|; )({'|'.join(map(re.escape, nodes))}): ", reason)
-    by_text: dict[str, list[str]] = {}
-    for node, text in zip(rest[::2], rest[1::2], strict=True):
-        by_text.setdefault(text, []).append(node)
-    parts = (before, *(f"{name_list(names)}: {text}" for text, names in by_text.items()))
-    return "; ".join(filter(None, parts))
-
-
-def _usable(service: Condition, nodes: Sequence[str]) -> Text:
+def _usable(service: Condition) -> Text:
     if service.holds:
         return line(("works", GOOD))
     verdict = ("fails: ", BAD) if service.holds is False else ("unknown: ", DOUBTFUL)
-    return line(verdict, _merged(service.reason, nodes))
+    return line(verdict, service.reason)
 
 
 def _holders(singleton: SingletonStatus) -> Text:
@@ -173,8 +163,7 @@ def _holders(singleton: SingletonStatus) -> Text:
 
 
 def _unhealthy(members: MembersStatus) -> Text:
-    reasons = [with_node(reason, node) for node, reason in members.unhealthy.items()]
-    return Text("\n".join(grouped(reasons, members.unhealthy)), style=DOUBTFUL)
+    return Text("\n".join(listed(of_nodes(members.unhealthy))), style=DOUBTFUL)
 
 
 def _margin(members: MembersStatus) -> Text:

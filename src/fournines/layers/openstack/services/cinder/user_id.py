@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from fournines.blueprint import replies
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.predicate import Evaluation
+from fournines.blueprint.reasons import overall
 from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe, Snapshot
 from fournines.findings import Severity
@@ -23,9 +24,9 @@ class SameIds:
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
         by_node = snapshot.known(IDS)
         if not by_node:
-            return Evaluation(None, f"{IDS}: no controller answers")
+            return Evaluation(None, overall(f"{IDS}: no controller answers"))
         return Evaluation(len(set(by_node.values())) == 1,
-                          "; ".join(f"{name}: {ids}" for name, ids in by_node.items()))
+                          overall("; ".join(f"{name}: {ids}" for name, ids in by_node.items())))
 
     def __str__(self) -> str:
         return "the user cinder has the same IDs on every controller"
