@@ -96,7 +96,7 @@ def test_a_plan_is_in_words_and_verbose_has_the_facts(file: Path, capsys: pytest
     assert "only if: store state is ready (not yet: the store state check does not answer)" in in_words
     assert "store.state" not in in_words
     assert run("plan", file, "--verbose") == 2
-    assert "only if: store.state is ready (not yet: ctl1: store.state: no answer (" in capsys.readouterr().out
+    assert "only if: store.state is ready (not yet: store.state: no answer (" in capsys.readouterr().out
 
 
 def test_the_file_here_is_the_default(file: Path, capsys: pytest.CaptureFixture[str]) -> None:

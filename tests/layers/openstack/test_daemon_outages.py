@@ -152,7 +152,7 @@ def test_a_disabled_compute_is_named_and_is_no_spare(cloud):
     cloud.lists[HYPERVISORS][1]["status"] = "disabled"
     found = cloud.status()
     (computes,) = found.members
-    assert (computes.margin, computes.unhealthy) == (0, {"cmp2": "cmp2: hypervisor is disabled"})
+    assert (computes.margin, computes.unhealthy) == (0, {"cmp2": "hypervisor is disabled"})
     assert [loss.what for loss in found.losses if loss.stops] == ["node cmp1", "rack r1"]
     assert found.serves
     assert [each.reason for each in found.warnings] == ["cmp2: hypervisor is disabled"]
