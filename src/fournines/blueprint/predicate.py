@@ -96,7 +96,7 @@ class Fact:
             return Evaluation(None, about(node, f"{name}: {value}"), seen)
         truth = self._compare(value)
         if truth:
-            return Evaluation(True, about(node, f"{self}"), seen)
+            return Evaluation(True, about(node, str(self)), seen)
         expected = _EXPECTED[self.test].format(in_words(self.desired))
         why = f": {Fact(self.probe, self.reason).seen(snapshot, node)}" if self.reason else ""
         return Evaluation(False, about(node, f"{name} is {in_words(value)}, expected {expected}{why}"), seen)

@@ -163,7 +163,7 @@ class FilesAsDesired:
         seen = tuple((node, want.path, str(state)) for want, state in states)
         drifts = [f"{want.path} {drift}" for want, state in states if (drift := want.drift_from(state))]
         if drifts:
-            return Evaluation(False, about(node, f"{', '.join(drifts)}"), seen)
+            return Evaluation(False, about(node, ", ".join(drifts)), seen)
         return Evaluation(True, about(node, "files are up to date"), seen)
 
     def __str__(self) -> str:

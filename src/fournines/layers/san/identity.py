@@ -57,7 +57,7 @@ class OwnFileSystem:
         consulted = (*((each, f"{DISKS}.{volume.name}", str(value)) for each, value in values.items()),
                      *managed.consulted)
         if node not in seen:
-            return Evaluation(None, about(node, f"{values[node]}"), consulted)
+            return Evaluation(None, about(node, str(values[node])), consulted)
         problem = objection(volume, node, seen[node],
                             expected_uuids(volume, seen, managed=managed.truth is True))
         return Evaluation(not problem, overall(problem) if problem else about(node, str(self)), consulted)
