@@ -89,6 +89,43 @@ def test_a_deletion_that_no_daemon_has_claimed_is_resumed(sandbox):
     assert sandbox.sql("SELECT status FROM cinder.volumes") == [("deleted",)]
 
 
+def test_deletions_go_on_after_an_error_of_the_database(sandbox):
+    sandbox.insert("cinder.snapshots", id=OTHER, volume_id=VOLUME, status="deleting", volume_size=1,
+                   deleted=0, project_id="p", use_quota=0)
+    in_cinder(sandbox, """
+        from oslo_db.exception import DBConnectionError
+        manager = start_volume_daemon(ctl1)
+
+        def fail_once(kind):
+            def destroy(self):
+                kind.destroy = stock
+                raise DBConnectionError
+            stock, kind.destroy = kind.destroy, destroy
+
+        fail_once(objects.Snapshot)
+        manager.delete_snapshot(context, objects.Snapshot.get_by_id(context, OTHER))
+        fail_once(objects.Volume)
+        manager.delete_volume(context, objects.Volume.get_by_id(context, VOLUME))
+        assert not claims()
+    """, "deleting")
+    assert sandbox.sql("SELECT status FROM cinder.volumes") == [("deleted",)]
+    assert sandbox.sql("SELECT status FROM cinder.snapshots") == [("deleted",)]
+
+
+def test_a_creation_that_an_error_has_ended_is_cleaned_up_at_once(sandbox):
+    in_cinder(sandbox, """
+        from contextlib import suppress
+        from unittest import mock
+        from oslo_db.exception import DBConnectionError
+        manager = start_volume_daemon(ctl1)
+        manager._set_resource_host = mock.Mock(side_effect=DBConnectionError)
+        with suppress(DBConnectionError):
+            manager.create_volume(context, objects.Volume.get_by_id(context, VOLUME))
+        assert not claims()
+    """, "creating")
+    assert sandbox.sql("SELECT status FROM cinder.volumes") == [("error",)]
+
+
 def test_uploads_and_deletions_of_snapshots_are_claimed_and_cleaned_up(sandbox):
     sandbox.insert("cinder.snapshots", id=OTHER, volume_id=VOLUME, status="deleting", volume_size=1,
                    deleted=0, project_id="p", use_quota=0)

@@ -98,7 +98,7 @@ def rows(sandbox, opened):
 def test_every_other_statement_runs(rows):
     watching = work_watchdog.Watchdog(rows.settings)
     watching.poll()
-    watching.resume_deletions()
+    watching.settle_without_loss()
     watching.keep_away("ctl3")
     assert heat_stacks.read({**rows.settings.database, "database": "heat"}).parents == {}
     for request in (pauses._disable_backups("ctl1", "test")[0], pauses._enable_backups("ctl1", "test")):
@@ -143,6 +143,31 @@ def test_the_watchdog_settles_only_what_names_the_controller_that_is_gone(rows):
         "queued": "backing-up", "unscheduled": "backing-up", "cloning": "backing-up", "new-clone": "creating",
         "on-ctl1": "creating", "on-ctl3": "creating", "placed": "creating"}
     assert rows.states("cinder.workers", "service_id", "resource_id")["clone"] is None
+
+
+def test_the_watchdog_records_only_a_deletion_that_the_api_had_accepted(rows):
+    now = datetime.now(UTC).replace(tzinfo=None)
+    rows.volume("accepted", "deleting", terminated_at=OLD)
+    rows.volume("reset", "deleting")
+    rows.volume("reset-after-a-failure", "deleting", terminated_at=OLD - timedelta(days=1))
+    rows.volume("at-the-api", "deleting", terminated_at=now, updated_at=now)
+    rows.volume("claimed", "deleting", terminated_at=OLD)
+    rows.add("cinder.workers", resource_id="claimed", status="deleting", service_id=1)
+
+    work_watchdog.Watchdog(rows.settings).settle_without_loss()
+
+    assert rows.states("cinder.workers", "service_id", "resource_id") == {"accepted": None, "claimed": 1}
+
+
+def test_the_watchdog_fails_only_a_build_that_its_compute_has_given_up(rows):
+    for name, task in (("given-up", None), ("handed-back", "scheduling"), ("starting", None)):
+        rows.server(name, "building", task, None)
+    rows.add("placement.allocations", consumer_id="starting")
+
+    work_watchdog.Watchdog(rows.settings).settle_without_loss()
+
+    assert rows.states("nova.instances", "vm_state", "uuid") == {
+        "given-up": "error", "handed-back": "building", "starting": "building"}
 
 
 def test_repair_leaves_what_a_daemon_has_or_can_still_receive(rows):

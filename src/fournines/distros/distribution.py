@@ -18,6 +18,7 @@ class Patch(StrEnum):
     CEILOMETER = "ceilometer"       # on_node/openstack/ceilometer_polling.py
     DESIGNATE = "designate"         # on_node/openstack/designate_central.py
     NOVA_COMPUTE = "nova-compute"   # on_node/nova_compute/nova_compute.py
+    NOVA_CONDUCTOR = "nova-conductor"   # on_node/openstack/nova_conductor.py
     OCTAVIA = "octavia"             # on_node/openstack/octavia_providers.py
 
 

@@ -6,7 +6,9 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from lab.cloud_work.tenant import CONTROLLERS, PATIENCE_S
+from fournines.on_node.openstack import build_claims
+from fournines.on_node.openstack.nova_work import REASON
+from lab.cloud_work.tenant import CONTROLLERS, PATIENCE_S, sql
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane
 from lab.rest import CINDER, NOVA, Response, User, new_member
@@ -99,6 +101,32 @@ def on_running(plane: ControlPlane, nodes: tuple[str, ...], *argv: str) -> None:
     for node in nodes:
         if plane.lab.machine(node).power.runs:
             on(plane.lab, node, *argv)
+
+
+@contextmanager
+def build_at_a_conductor(plane: ControlPlane, owner: Owner, volume: str) -> Iterator[tuple[str, str]]:
+    """The server and the controller whose conductor waits for the schedulers meanwhile."""
+    def claimers() -> list[str]:
+        if not sql(plane, f"SHOW TABLES FROM nova_api LIKE '{build_claims.TABLE}'"):
+            return []
+        return sql(plane, f"SELECT host FROM nova_api.{build_claims.TABLE} WHERE instance_uuid = '{server}'")
+
+    on_running(plane, CONTROLLERS, "systemctl", "kill", "--signal=STOP", "nova-scheduler")
+    try:
+        server = owner.start_build(volume)
+        eventually(claimers, "a conductor has claimed the build")
+        yield server, claimers()[0]
+    finally:
+        on_running(plane, CONTROLLERS, "systemctl", "kill", "--signal=CONT", "nova-scheduler")
+
+
+def assert_fails_and_frees(owner: Owner, server: str, volume: str) -> None:
+    """A lost build ends in ERROR with the reason, and its deletion frees its volume."""
+    owner.wait_for("server", "ERROR", server)
+    assert REASON in owner.send("GET", "server", f"/{server}").ok()["server"]["fault"]["message"]
+    owner.send("DELETE", "server", f"/{server}").ok()
+    owner.wait_for("server", None, server)
+    owner.wait_for("volume", "available", volume)
 
 
 @contextmanager

@@ -6,7 +6,7 @@ import time
 
 import pytest
 
-from lab.cloud_work.owner import owner_of_project
+from lab.cloud_work.owner import assert_fails_and_frees, build_at_a_conductor, owner_of_project
 from lab.cloud_work.tenant import member, sql
 from lab.conftest import on
 from lab.controlplane import ControlPlane
@@ -26,6 +26,29 @@ def test_a_deletion_that_was_lost_without_a_crash_is_resumed(plane: ControlPlane
                 VALUES (UTC_TIMESTAMP(6), 0, 'Volume', '{lost}', 'deleting')""")
 
         tenant.wait_for("volume", ["available"])
+
+
+def test_a_deletion_that_the_api_never_sent_is_resumed(plane: ControlPlane) -> None:
+    """The first row is what an API leaves that dies after its first write. The second is a reset's."""
+    with owner_of_project(plane) as owner:
+        lost, reset = owner.volumes(2)
+        change = "UPDATE cinder.volumes SET status = 'deleting', updated_at = @then"
+        sql(plane, f"""SET @then = UTC_TIMESTAMP() - INTERVAL 2 MINUTE;
+            {change} WHERE id = '{reset}'; {change}, terminated_at = @then WHERE id = '{lost}'""")
+
+        owner.wait_for("volume", None, lost)
+
+        assert owner.statuses("volume") == {reset: "deleting"}
+        sql(plane, f"UPDATE cinder.volumes SET status = 'available' WHERE id = '{reset}'")
+
+
+def test_a_build_whose_conductor_crashes_ends_in_error(plane: ControlPlane) -> None:
+    with owner_of_project(plane) as owner:
+        (volume,) = owner.volumes(1)
+        with build_at_a_conductor(plane, owner, volume) as (server, host):
+            on(plane.lab, host, "systemctl", "kill", "--signal=KILL", "nova-conductor")
+
+        assert_fails_and_frees(owner, server, volume)
 
 
 def test_work_that_no_dead_daemon_had_claimed_is_named_and_can_be_deleted(plane: ControlPlane) -> None:

@@ -98,28 +98,6 @@ def test_queued_backups_outlast_the_power_loss_of_another_controller(plane: Cont
         owner.wait_for("volume", "available", *volumes.values())
 
 
-def test_a_build_whose_request_was_lost_can_be_deleted(plane: ControlPlane) -> None:
-    """A conductor has the request, and waits for the schedulers when it crashes."""
-    with owner_of_project(plane) as owner:
-        (volume,) = owner.volumes(1)
-        on_running(plane, CONTROLLERS, "systemctl", "kill", "--signal=STOP", "nova-scheduler")
-        try:
-            server = owner.start_build(volume)
-            time.sleep(3)
-            on_running(plane, CONTROLLERS, "systemctl", "kill", "--signal=KILL", "nova-conductor")
-        finally:
-            on_running(plane, CONTROLLERS, "systemctl", "kill", "--signal=CONT", "nova-scheduler")
-        time.sleep(90)
-        named = plane.run("repair", "--older-than", "1m", "--yes")
-
-        owner.send("DELETE", "server", f"/{server}").ok()
-
-        assert owner.statuses("server") == {}
-        assert f"not repaired: server {server}" in named.err
-        freed = plane.run("repair", "--older-than", "1m", "--yes")
-        assert owner.statuses("volume") == {volume: "available"}, freed.out + freed.err
-
-
 def test_repair_changes_nothing_of_slow_jobs_or_a_shelved_server(plane: ControlPlane) -> None:
     """The request to unshelve waits in the queue of a compute whose daemon is stopped."""
     def states() -> list[object]:

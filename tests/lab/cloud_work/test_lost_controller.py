@@ -8,7 +8,7 @@ import pytest
 
 from fournines.drills.checkers.jobs import LATER_SUCCEED
 from fournines.layers.openstack.tenant_work.description import DEAD_S
-from lab.cloud_work.owner import copies_held, owner_of_project
+from lab.cloud_work.owner import assert_fails_and_frees, build_at_a_conductor, copies_held, owner_of_project
 from lab.cloud_work.tenant import CONTROLLERS, PATIENCE_S, job_verdicts, sql
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane
@@ -59,6 +59,16 @@ def test_what_it_had_claimed_settles_while_it_is_off(plane: ControlPlane) -> Non
         owner.wait_for("snapshot", None, snapshot)
         owner.wait_for("volume", None, clone)
         owner.user.send("DELETE", GLANCE, f"/v2/images/{image['image_id']}").ok()
+
+
+def test_a_build_that_its_conductor_had_ends_in_error_while_it_is_off(plane: ControlPlane) -> None:
+    with owner_of_project(plane) as owner:
+        (volume,) = owner.volumes(1)
+        with build_at_a_conductor(plane, owner, volume) as (server, host):
+            plane.lab.machine(host).power_off()
+        time.sleep(30)
+
+        assert_fails_and_frees(owner, server, volume)
 
 
 def test_a_cut_off_controller_ends_its_restore_before_the_others_settle_it(plane: ControlPlane) -> None:

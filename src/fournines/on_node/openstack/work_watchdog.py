@@ -10,7 +10,8 @@ the resource keeps a state in which its owner can neither use nor delete it.
 A controller is gone once all its daemons have missed heartbeats that other daemons did record, and it has
 answered no connection meanwhile. If it is only cut off, its own watchdog has ended its jobs by then. Only
 work that names that controller is settled, so one that was drained leaves nothing to do. Any other work may
-be slow or queued, and is left to ``fournines repair``. A deletion that no daemon claims is sent again.
+be slow or queued, and is left to ``fournines repair``. A deletion that no daemon claims is sent again, and a
+build that this controller's own conductor has lost is failed.
 
 The watchdog uses this node's database member, so it does nothing without quorum. Every survivor runs it, and
 each change is conditional, so it does not matter who is first.
@@ -29,15 +30,16 @@ from pathlib import Path
 from typing import Any
 
 import pymysql
+from pymysql.constants.ER import NO_SUCH_TABLE
 
 from fournines.on_node.ceph import rbd_watchers
 from fournines.on_node.lib import commands, daemon, polling
 from fournines.on_node.lib.daemon import UnitStatus, log
 from fournines.on_node.lib.errors import Refused
-from fournines.on_node.openstack import cut_off, heat_stacks
+from fournines.on_node.openstack import build_claims, cut_off, heat_stacks
 from fournines.on_node.openstack.heartbeats import Heartbeats
 
-DATABASE, CINDER = "this node's database", "Cinder"
+DATABASE, CINDER, NOVA = "this node's database", "Cinder", "Nova"
 POLL_S, COMMAND_S = 5.0, 300.0
 SILENT_S = 20   # after which new work is kept away
 CLEANUP_AGAIN_S = 60.0
@@ -45,7 +47,8 @@ ONE_RUN_S = 90.0   # Cinder lists a daemon as up for a minute after its last hea
 UNAVAILABLE_BACKUP_HOSTS = ("SELECT host FROM cinder.services WHERE deleted = 0"
                             " AND `binary` = 'cinder-backup'"
                             " AND (disabled = 1 OR updated_at < UTC_TIMESTAMP() - INTERVAL 30 SECOND)")
-DELETION_POLLS = 6   # between two checks for unclaimed deletions
+BUILD_CLAIMS = f"SELECT instance_uuid, token FROM nova_api.{build_claims.TABLE} WHERE host = %(host)s"
+SLOW_POLLS = 6   # between two checks for work that was lost without the loss of a controller
 UNCLAIMED_DELETIONS = ("SELECT v.id FROM cinder.workers w JOIN cinder.volumes v ON v.id = w.resource_id"
                        " WHERE w.service_id IS NULL AND w.status = 'deleting' AND v.status = 'deleting'"
                        " AND EXISTS (SELECT 1 FROM cinder.services s"
@@ -85,6 +88,10 @@ class Settings:
     """For each of Cinder's back ends in Ceph, the start of an rbd command for its pool."""
     cinder_work: list[str]
     """The command that runs cinder_work.py. Empty without Cinder."""
+    nova_work: list[str]
+    """The same for nova_work.py. Empty unless the conductors claim their builds."""
+    abandoned: list[dict[str, Any]]
+    """Each has a kind of resource, a query for IDs, a transaction on ``%(id)s``, and its outcome."""
     divert_unit: str
     """The template of the unit that keeps backups away from a host. Empty without backups."""
     diverters: list[str]
@@ -127,6 +134,10 @@ class Watchdog:
                 cursor.execute(statement, arguments)
             return list(cursor.fetchall())
 
+    def transact(self, statements: Sequence[str], **arguments: str) -> bool:
+        """Run a repair's transaction, and return whether its condition still held."""
+        return bool(self.query(*statements, "SELECT 1 FROM DUAL WHERE @id IS NOT NULL", **arguments))
+
     def log_once(self, text: str) -> None:
         """For a state that lasts for many polls."""
         if text not in self._logged:
@@ -162,8 +173,8 @@ class Watchdog:
         if settings.has_heat:
             heat_stacks.fail_abandoned({**settings.database, "database": "heat"}, self._engines)
         self._polls += 1
-        if settings.cinder_work and self._polls % DELETION_POLLS == 0:
-            self.resume_deletions()
+        if self._polls % SLOW_POLLS == 0:
+            self.settle_without_loss()
         if not silent:
             self._logged.clear()
         if not silent and not self._unclaimed:
@@ -178,6 +189,32 @@ class Watchdog:
             self.status.failed(DATABASE, error, "mariadb.service")
         else:
             self.status.answered(DATABASE)
+
+    def settle_without_loss(self) -> None:
+        """Work that a live daemon has dropped, as it does after an error of the database."""
+        for each in self._settings.abandoned:
+            for (resource,) in self.query(each["query"]):
+                if self.transact(each["transaction"], id=resource):
+                    log.warning(f"{each['kind']} {resource}: {each['outcome']}")
+        if self._settings.cinder_work:
+            self.resume_deletions()
+        claims = self.build_claims(self._settings.node)
+        self.fail_builds([(server, token) for server, token in claims if not build_claims.is_held(token)])
+
+    def build_claims(self, host: str) -> Sequence[tuple[Any, ...]]:
+        """The server and token of each build that a process on that controller has, or had."""
+        try:
+            return self.query(BUILD_CLAIMS, host=host) if self._settings.nova_work else ()
+        except pymysql.ProgrammingError as error:
+            if error.args[0] != NO_SUCH_TABLE:
+                raise
+            return ()
+
+    def fail_builds(self, claims: Sequence[tuple[Any, ...]]) -> None:
+        """A claim that has been released since it was read is left alone."""
+        arguments = [f"{server}:{token}" for server, token in claims]
+        if not arguments or self.run((*self._settings.nova_work, *arguments), NOVA):
+            self.status.answered(NOVA)
 
     def resume_deletions(self) -> None:
         """Act on those that the last check saw too. cinder-volume takes a lock before it claims a deletion,
@@ -216,12 +253,13 @@ class Watchdog:
             self.run((*settings.cinder_work, "cleanup", *closed))
         if (closed := self._closed(backups)) and self.run((*settings.cinder_work, "flush", host)):
             self.fail_backups(host, closed)
+        self.fail_builds(self.build_claims(host))
 
     def fail_backups(self, host: str, backups: Sequence[str]) -> None:
         """Those that the relay has passed on name another host by now, and are left alone."""
         for backup in backups:
             for outcome, statements in self._settings.backup_repairs.items():
-                if self.query(*statements, "SELECT 1 FROM DUAL WHERE @id IS NOT NULL", host=host, id=backup):
+                if self.transact(statements, host=host, id=backup):
                     log.warning(f"{host} is gone: backup {backup}: {outcome}")
 
     def _closed(self, rows: Sequence[tuple[Any, ...]]) -> list[str]:
@@ -235,14 +273,14 @@ class Watchdog:
                 closed.append(job)
         return closed
 
-    def run(self, argv: Sequence[str]) -> bool:
+    def run(self, argv: Sequence[str], service: str = CINDER) -> bool:
         """Whether the command succeeded. A failure is logged."""
         daemon.allow(COMMAND_S)
         try:
             log.info(commands.run(*argv, timeout_s=COMMAND_S))
         except (OSError, Refused) as error:
             self.log_once(str(error))
-            self.status.failed(CINDER, error)
+            self.status.failed(service, error)
             return False
         return True
 

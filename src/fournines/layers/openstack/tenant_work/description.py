@@ -136,3 +136,5 @@ class DaemonWork:
     disabled: str = ""
     """A query for the unit, host and reason of each disabled daemon."""
     corrections: tuple[Correction, ...] = ()
+    abandoned: tuple[Listing, ...] = ()
+    """Rows that by themselves prove what became of their work. The watchdog applies each one's repair."""

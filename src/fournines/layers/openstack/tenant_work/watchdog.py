@@ -12,6 +12,7 @@ from fournines.blueprint.scripts import script
 from fournines.blueprint.steps import Gate, Service
 from fournines.blueprint.unit_active import active
 from fournines.cluster.topology import Cluster, Node
+from fournines.distros import Patch
 from fournines.findings import Severity
 from fournines.formats import systemd
 from fournines.layers.common import backends, oslo
@@ -22,15 +23,16 @@ from fournines.layers.openstack import agent_check, procedures, units
 from fournines.layers.openstack.services import chosen
 from fournines.layers.openstack.services.cinder import volume_backends
 from fournines.layers.openstack.services.cinder import work as cinder
+from fournines.layers.openstack.services.nova import work as nova
 from fournines.layers.openstack.settings import SQL_PORT
 from fournines.layers.openstack.tenant_work.description import CUT_OFF_S, DEAD_S
 
 UNIT, SCRIPT = "fournines-work-watchdog.service", "/usr/lib/fournines/work_watchdog.py"
 SETTINGS = "/etc/fournines/work-watchdog.json"
 DIVERT_UNIT, CINDER_SCRIPT = "fournines-divert-backups@{}.service", "/usr/lib/fournines/cinder_work.py"
+NOVA_SCRIPT = "/usr/lib/fournines/nova_work.py"
 RUNS = "api.work_watchdog"
 _FORMER_UNIT = "fournines-stack-guard.service"
-_AS_CINDER = ("setpriv", "--reuid=cinder", "--regid=cinder", "--init-groups", "--reset-env")
 _SOCKET = "/run/mysqld/mysqld.sock"
 _READY_S, _SETTLE_S = 20.0, 600.0
 
@@ -56,10 +58,31 @@ def rbd_commands(cluster: Cluster) -> dict[str, tuple[str, ...]]:
             for name, backend in volume_backends.of_cluster(cluster).items() if backend.pool}
 
 
-def _cinder_command(site: Site, *arguments: str) -> tuple[str, ...]:
+def _has_build_claims(site: Site) -> bool:
+    return Patch.NOVA_CONDUCTOR in site.release.patches and runs_unit(site.cluster, nova.CONDUCTOR_UNIT)
+
+
+def _python_of(site: Site, service: str) -> tuple[str, ...]:
     environment = site.release.environment
-    python = f"{environment.root_of('cinder')}/bin/python" if environment else "/usr/bin/python3"
-    return (python, "-I", CINDER_SCRIPT, *arguments)
+    return (f"{environment.root_of(service)}/bin/python" if environment else "/usr/bin/python3", "-I")
+
+
+def _as_service(site: Site, service: str, path: str) -> tuple[str, ...]:
+    """The command that runs a script as the service's user, with its Python."""
+    return ("setpriv", f"--reuid={service}", f"--regid={service}", "--init-groups", "--reset-env",
+            *_python_of(site, service), path)
+
+
+def _abandoned(cluster: Cluster) -> list[dict[str, object]]:
+    entries: list[dict[str, object]] = []
+    for service in chosen(cluster):
+        for listing in service.work.abandoned:
+            (repair,) = listing.repairs
+            entries.append({"kind": listing.kind, "outcome": repair.outcome,
+                            "query": f"SELECT t.{listing.key} FROM {listing.table} t"
+                                     f" WHERE {listing.condition} LIMIT 100",
+                            "transaction": listing.transaction(repair, "%(id)s", "TRUE")})
+    return entries
 
 
 def _settings(site: Site, node: Node) -> dict[str, object]:
@@ -69,6 +92,8 @@ def _settings(site: Site, node: Node) -> dict[str, object]:
     is_active_passive = oslo.one_address(cluster, "database") is not None
     claiming = [unit for unit in (cinder.SCHEDULER_UNIT, cinder.VOLUME_UNIT, cinder.BACKUP_UNIT)
                 if runs_unit(cluster, unit)]
+    if _has_build_claims(site):
+        claiming.append(nova.CONDUCTOR_UNIT)
     return {
         "node": node.name,
         "controllers": {controller.name: str(controller.management) for controller in cluster.controllers},
@@ -86,7 +111,9 @@ def _settings(site: Site, node: Node) -> dict[str, object]:
         "backup_repairs": {repair.outcome: cinder.BACKUPS.transaction(repair, "%(id)s", cinder.ON_HOST)
                            for repair in cinder.BACKUPS.repairs},
         "rbd": rbd_commands(cluster) if has_cinder else {},
-        "cinder_work": (*_AS_CINDER, *_cinder_command(site)) if has_cinder else (),
+        "cinder_work": _as_service(site, "cinder", CINDER_SCRIPT) if has_cinder else (),
+        "nova_work": _as_service(site, "nova", NOVA_SCRIPT) if _has_build_claims(site) else (),
+        "abandoned": _abandoned(cluster),
         "divert_unit": DIVERT_UNIT if has_backups else "",
         # Only the node that has an active-passive database can read it.
         "diverters": (node.name,) if is_active_passive else site.controllers,
@@ -96,11 +123,11 @@ def _settings(site: Site, node: Node) -> dict[str, object]:
 
 def _divert_unit(site: Site) -> NodeFile:
     """It ends after an hour, and the watchdog starts it again with the passwords and code of that time."""
+    command = systemd.command((*_python_of(site, "cinder"), CINDER_SCRIPT, "divert"))
     document = systemd.document({
         "Unit": {"Description": "Keeps Cinder's backups away from %i (written by Fournines)"},
         "Service": {"Type": "notify", "User": "cinder", "Group": "cinder", "WorkingDirectory": "~",
-                    "ExecStart": f"{systemd.command(_cinder_command(site, 'divert'))} %i",
-                    "RuntimeMaxSec": 3600}})
+                    "ExecStart": f"{command} %i", "RuntimeMaxSec": 3600}})
     return NodeFile(units.path(DIVERT_UNIT.format("")), systemd.emit(document).encode())
 
 
@@ -112,7 +139,7 @@ def _own_files(site: Site, node: Node) -> tuple[NodeFile, ...]:
 
 
 def _unit(site: Site) -> NodeFile:
-    """It runs the tools of Cinder and Heat as their users, who write below /var. rbd reads Cinder's key."""
+    """It runs the services' tools as their users, who write below /var. rbd reads Cinder's key."""
     return daemon_unit(site, UNIT, "Settles the work of dead controllers", (SCRIPT, SETTINGS), after=NETWORK,
                        capabilities=(*AS_OTHER_USERS, "CAP_DAC_READ_SEARCH"),
                        further={"ProtectSystem": "full", **site.release.unit_settings_of("root")})
@@ -124,6 +151,7 @@ def contribute(site: Site) -> Contribution:
     if not is_installed(cluster):
         return Contribution()
     shared = (*((script("openstack", CINDER_SCRIPT, 0o644),) if _has_cinder_work(cluster) else ()),
+              *((script("openstack", NOVA_SCRIPT, 0o644),) if _has_build_claims(site) else ()),
               *((_divert_unit(site),) if runs_unit(cluster, cinder.BACKUP_UNIT) else ()))
     paths = tuple(file.path for file in _own_files(site, cluster.controllers[0]))
     former = retire("api", [_FORMER_UNIT for service in chosen(cluster) if service.name == "heat"], nodes)

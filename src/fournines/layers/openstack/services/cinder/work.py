@@ -69,6 +69,9 @@ _SNAPSHOT_IS_READ = _backup("creating", "b.snapshot_id = t.id")
 _NO_LONGER_READ = f"{_is('backing-up')} AND NOT {_VOLUME_IS_READ}"
 _SNAPSHOT_NO_LONGER_READ = f"{_is('backing-up')} AND NOT {_SNAPSHOT_IS_READ}"
 
+_RECORD_DELETION = (
+    "INSERT IGNORE INTO cinder.workers (created_at, updated_at, deleted, resource_type, resource_id, status)"
+    f" SELECT UTC_TIMESTAMP(), UTC_TIMESTAMP(), 0, 'Volume', t.id, t.status FROM {_VOLUMES} t")
 _RELEASE_SOURCE = (
     f"UPDATE {_VOLUMES} t SET {_USABLE} WHERE {_in_backup('IF(snapshot_id IS NULL, volume_id, NULL)')}"
     f" AND {_NO_LONGER_READ}",
@@ -77,9 +80,7 @@ _RELEASE_SOURCE = (
     # These are the rows of a deletion that no daemon has claimed, which the watchdog has Cinder resume.
     f"UPDATE {_VOLUMES} t SET status = 'deleting', {TOUCH} WHERE {_in_backup('temp_volume_id')}"
     f" AND {_NO_LONGER_READ}",
-    "INSERT IGNORE INTO cinder.workers (created_at, updated_at, deleted, resource_type, resource_id, status)"
-    f" SELECT UTC_TIMESTAMP(), UTC_TIMESTAMP(), 0, 'Volume', t.id, t.status FROM {_VOLUMES} t"
-    f" WHERE {_in_backup('temp_volume_id')} AND {_is('deleting')}")
+    f"{_RECORD_DELETION} WHERE {_in_backup('temp_volume_id')} AND {_is('deleting')}")
 _FAIL_TARGET = (f"UPDATE {_VOLUMES} t SET {_NOT_RESTORED} WHERE {_in_backup('restore_volume_id')}"
                 f" AND {_is('restoring-backup', 'creating')}")
 _RELEASE_SNAPSHOT = f"UPDATE {_SNAPSHOTS} t SET {_AVAILABLE} WHERE t.volume_id = @id AND {_is('restoring')}"
@@ -138,6 +139,14 @@ CLAIMS_OF_HOST = (
     # A scheduler's claim stays while the request waits for the back end that it has chosen.
     f" AND NOT EXISTS (SELECT 1 FROM {_VOLUMES} placed WHERE placed.id = w.resource_id"
     " AND placed.host IS NOT NULL AND s.`binary` = 'cinder-scheduler')")
+# The API sets the status, and only then adds the row of the work. Unlike a reset of the status, it also sets
+# terminated_at, which proves that the owner has asked for this deletion.
+_UNRECORDED_DELETIONS = Listing(
+    VOLUME.name, _VOLUMES,
+    f"{_is('deleting')} AND t.host IS NOT NULL AND t.terminated_at >= t.updated_at - INTERVAL 60 SECOND"
+    f" AND {unchanged_for(60)} AND NOT EXISTS (SELECT 1 FROM cinder.workers w WHERE w.resource_id = t.id)",
+    repairs=(Repair("TRUE", "its deletion was never sent: record it", TOUCH, (),
+                    further=(f"{_RECORD_DELETION} WHERE t.id = @id",)),))
 # While cinder-volume makes the temporary clone, it has the work and not the backup's host.
 ON_HOST = (f"t.host = %(host)s AND {unchanged_for(30)} AND NOT EXISTS (SELECT 1 FROM {_VOLUMES} c"
            " WHERE c.deleted = 0 AND c.status = 'creating' AND NOT c.use_quota"
@@ -158,6 +167,6 @@ _WRONG_STATUS = Correction(
 WORK = DaemonWork(
     heartbeats=f"SELECT CONCAT('cinder ', s.id), {_NODE}, s.updated_at, 10 FROM cinder.services s"
                " WHERE s.deleted = 0",
-    listings=_LISTINGS, corrections=(_WRONG_STATUS,),
+    listings=_LISTINGS, corrections=(_WRONG_STATUS,), abandoned=(_UNRECORDED_DELETIONS,),
     disabled=f"SELECT '{BACKUP_UNIT}', host, disabled_reason FROM cinder.services"
              " WHERE deleted = 0 AND disabled = 1 AND `binary` = 'cinder-backup'")

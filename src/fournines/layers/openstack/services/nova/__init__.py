@@ -11,11 +11,13 @@ from dataclasses import replace
 from fournines.blueprint.contribution import SecretKind, SecretNeed
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.requests import Run
+from fournines.blueprint.scripts import launcher
 from fournines.blueprint.steps import restart_of, start_of
 from fournines.cluster import sizes
 from fournines.cluster.config.names import DEFAULT_FILTERS
 from fournines.cluster.specs.compute_hardware import pci_aliases, scheduler_filters
 from fournines.cluster.topology import COMPUTE, Cluster, Node
+from fournines.distros import Patch
 from fournines.formats import ini
 from fournines.layers.common import backends, oslo, service_registry, tls
 from fournines.layers.common.layer import Site
@@ -35,7 +37,7 @@ from fournines.layers.openstack.services.nova import work as nova_work
 from fournines.layers.openstack.tenant_work import resources
 
 UNIT, METADATA_UNIT = "nova-api.service", "nova-api-metadata.service"
-CONDUCTOR_UNIT, SCHEDULER_UNIT = "nova-conductor.service", "nova-scheduler.service"
+CONDUCTOR_UNIT, SCHEDULER_UNIT = nova_work.CONDUCTOR_UNIT, "nova-scheduler.service"
 CONSOLE_UNIT, SPICE_UNIT = backends.CONSOLE_UNIT, "nova-spicehtml5proxy.service"
 CONFIG = "/etc/nova/nova.conf"
 UWSGI, METADATA_UWSGI = "/etc/nova/fournines-uwsgi.ini", "/etc/nova/fournines-metadata-uwsgi.ini"
@@ -66,7 +68,10 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     """Its configuration, uWSGI settings and units."""
     layout, config = site.distribution.layout, f"--config-file={CONFIG}"
     rpc_server = oslo.rpc_server(site, node, "nova")
+    conductor = site.release.program("nova-conductor")
+    claiming = (launcher("openstack", conductor),) if Patch.NOVA_CONDUCTOR in site.release.patches else ()
     return (
+        *claiming,
         NodeFile(CONFIG, ini.emit(_config(site, node)).encode(), 0o640, "root", "nova", secret=True),
         *((_CONSOLES.ca_file(site),) if backends.uses_tls(site.cluster) else ()),
         NodeFile(UWSGI, uwsgi.emit(site, node, API_WSGI)),
@@ -75,7 +80,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
         units.companion_file(site, METADATA_UNIT, "nova", "OpenStack Compute metadata API",
                              uwsgi.command(METADATA_UWSGI, layout)),
         units.companion_file(site, CONDUCTOR_UNIT, "nova", "OpenStack Compute conductor",
-                             (site.release.program("nova-conductor"), config), rpc_server),
+                             (claiming[0].path if claiming else conductor, config), rpc_server),
         units.companion_file(site, SCHEDULER_UNIT, "nova", "OpenStack Compute scheduler",
                              (site.release.program("nova-scheduler"), config), rpc_server),
         *(units.companion_file(site, unit, "nova", f"OpenStack Compute {title} proxy",

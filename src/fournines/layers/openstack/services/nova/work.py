@@ -1,7 +1,8 @@
 """The work of Nova's daemons, which includes attaching and detaching volumes.
 
 A build has no host until a compute claims it, and until a conductor has chosen that compute, it is only a
-build request. Nova lets its owner delete such a server in BUILD, but not in ERROR, so it has no repair.
+build request. Nova lets its owner delete such a server in BUILD, but not in ERROR, so it has no repair. The
+watchdog settles one that a conductor had claimed; see ``on_node/openstack/build_claims.py``.
 """
 
 from __future__ import annotations
@@ -19,9 +20,9 @@ from fournines.layers.openstack.tenant_work.description import (
 )
 from fournines.layers.openstack.tenant_work.resources import SERVER, VOLUME
 
-COMPUTE_UNIT = "nova-compute.service"
+COMPUTE_UNIT, CONDUCTOR_UNIT = "nova-compute.service", "nova-conductor.service"
 COMPUTE_DAEMON = Daemon(COMPUTE_UNIT, ("compute", "compute-alt"), is_addressed=True)
-_DAEMONS = (Daemon("nova-conductor.service", ("conductor",)), COMPUTE_DAEMON)
+_DAEMONS = (Daemon(CONDUCTOR_UNIT, ("conductor",)), COMPUTE_DAEMON)
 _INSTANCES, _REQUESTS = "nova.instances", "nova_api.build_requests"
 _ERROR, _NO_TASK = f"vm_state = 'error', task_state = NULL, {TOUCH}", f"task_state = NULL, {TOUCH}"
 # The API shows a build request as the instance that is serialized in it.
@@ -108,6 +109,14 @@ _LISTINGS = (
             addressed=f"(SELECT i.host FROM {_INSTANCES} i WHERE i.uuid = {_ITS_SERVER} AND i.deleted = 0)",
             advice="compare openstack volume attachment list with virsh domblklist on the computes"))
 
+# A compute frees the allocation of a build that fails. It leaves the state if that was its first call to a
+# conductor. A build that it hands back has the task scheduling before it loses its allocation.
+_ABANDONED_BUILDS = Listing(
+    SERVER.name, _INSTANCES,
+    f"t.deleted = 0 AND {_UNPLACED} AND t.task_state IS NULL"
+    " AND NOT EXISTS (SELECT 1 FROM placement.allocations a WHERE a.consumer_id = t.uuid)",
+    key="uuid", repairs=(Repair("TRUE", "its compute has given up the build: mark as error", _ERROR, ()),))
+
 _CORRECTIONS = (
     Correction("build requests in ERROR, which cannot be deleted", _REQUESTS,
                f"JSON_VALUE(t.instance, {_VM_STATE}) = 'error'",
@@ -124,6 +133,6 @@ _CORRECTIONS = (
 WORK = DaemonWork(
     heartbeats="SELECT CONCAT('nova ', id), host, last_seen_up, 10 FROM nova.services"
                " WHERE deleted = 0 AND `binary` IN ('nova-conductor', 'nova-scheduler')",
-    listings=_LISTINGS, corrections=_CORRECTIONS,
+    listings=_LISTINGS, corrections=_CORRECTIONS, abandoned=(_ABANDONED_BUILDS,),
     disabled=f"SELECT '{COMPUTE_UNIT}', host, disabled_reason FROM nova.services"
              " WHERE deleted = 0 AND disabled = 1 AND `binary` = 'nova-compute'")
