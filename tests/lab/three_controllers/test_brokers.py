@@ -13,7 +13,7 @@ import pytest
 from fournines.blueprint.requests import Failed
 from fournines.drills.faults import memory_limit
 from fournines.layers.rabbitmq import health
-from fournines.layers.rabbitmq.artifacts import BROKER_UNIT, WATCHDOG_UNIT, query_address
+from fournines.layers.rabbitmq.artifacts import BROKER_UNIT, CHECKPOINT_ENTRIES, WATCHDOG_UNIT, query_address
 from fournines.on_node.rabbitmq import broker_guard
 from fournines.operations.context import open_cluster
 from fournines.transport.pipe import PipeNode
@@ -45,6 +45,24 @@ case erlang:function_exported(rabbit_basic, publish, 4) of
     false -> {ok, Message} = mc_amqpl:message(Exchange, <<"only here">>, Content),
              rabbit_queue_type:publish_at_most_once(Exchange, Message)
 end.
+"""
+DECLARE_CONSUMED = """
+rabbit_amqqueue:declare(rabbit_misc:r(<<"/">>, queue, <<"consumed">>), true, false,
+                        [{<<"x-queue-type">>, longstr, <<"quorum">>}], none, <<"test">>).
+"""
+PASS_TEN_MESSAGES = """
+{ok, Q} = rabbit_amqqueue:lookup(rabbit_misc:r(<<"/">>, queue, <<"consumed">>)),
+Exchange = rabbit_misc:r(<<"/">>, exchange, <<>>),
+Content = rabbit_basic:build_content(rabbit_basic:properties([]), binary:copy(<<"x">>, 10000)),
+{ok, Message} = mc_amqpl:message(Exchange, <<"consumed">>, Content),
+Pass = fun(_) -> ok = rabbit_queue_type:publish_at_most_once(Exchange, Message),
+                 timer:sleep(100),
+                 rabbit_amqqueue:basic_get(Q, true, 0, <<"test">>, rabbit_queue_type:init()) end,
+lists:foreach(Pass, lists:seq(1, 10)).
+"""
+LOG_OF_CONSUMED = """
+{ok, #{log := #{first_index := First, last_index := Last}}, _} = ra:member_overview({'%2F_consumed', node()}),
+io:format("~b ~b", [First, Last]).
 """
 
 
@@ -236,3 +254,18 @@ def test_the_watchdog_deletes_a_reply_queue_that_has_lost_its_replicas(plane: Co
         assert names[1] in queues()
     finally:
         on(plane.lab, "ctl1", "rabbitmqctl", "delete_queue", names[1])
+
+
+@pytest.mark.only_on("2026.2")
+def test_a_consumed_queue_keeps_a_short_log(plane: ControlPlane) -> None:
+    """With RabbitMQ 4.0.5's defaults, every replica would keep all of these entries."""
+    evaluate(plane, "ctl1", DECLARE_CONSUMED)
+    try:
+        for _ in range(40):
+            evaluate(plane, "ctl1", PASS_TEN_MESSAGES)
+        for node in ("ctl1", "ctl2", "ctl3"):
+            first, last = map(int, evaluate(plane, node, LOG_OF_CONSUMED).split())
+            assert last > 10 * CHECKPOINT_ENTRIES, node
+            assert last - first < 3 * CHECKPOINT_ENTRIES, node
+    finally:
+        on(plane.lab, "ctl1", "rabbitmqctl", "delete_queue", "consumed")

@@ -85,6 +85,19 @@ def test_peer_connections_set_tcp_user_timeout(site: Site) -> None:
         assert dict(item.items for item in kernel.items)[erlang.Atom(name)] == erlang.List((option,))
 
 
+def test_rabbitmq_4_takes_a_checkpoint_every_64_entries(site: Site) -> None:
+    """Both are needed: the queue asks for a checkpoint, and Ra may refuse it."""
+    on_debian13 = replace(site, cluster=replace(site.cluster, release="2026.2", distro="debian13"))
+    assert "{quorum_min_checkpoint_interval, 64}" in text_of(on_debian13, "ctl1", artifacts.ADVANCED)
+    assert (" -eval persistent_term:put(quorum_queue_checkpoint_config,{1000,64,666667})."
+            in text_of(on_debian13, "ctl1", artifacts.BROKER_DROP_IN))
+
+
+def test_rabbitmq_3_gets_no_settings_for_checkpoints(site: Site) -> None:
+    for path in (artifacts.ADVANCED, artifacts.BROKER_DROP_IN):
+        assert "checkpoint" not in text_of(site, "ctl1", path)
+
+
 def test_the_default_queue_type_is_quorum(site: Site) -> None:
     assert definitions_of(site).default_queue_type == "quorum"
 

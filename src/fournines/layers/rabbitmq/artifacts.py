@@ -49,6 +49,10 @@ SYNC_QUEUES = "/usr/lib/fournines/rabbitmq_sync.erl"
 
 _IPPROTO_TCP, _TCP_USER_TIMEOUT = 6, 18     # netinet/in.h, linux/tcp.h
 LOAD_TABLES_ATTEMPTS, LOAD_TABLES_S = 10, 30.0
+# A quorum queue frees its log only up to a checkpoint. RabbitMQ 4.0.5 takes the first after 8192 entries and
+# then one every 4096, whatever their size (rabbitmq-server issue 13113). 64 is Ra's minimum from 4.0.8 on.
+CHECKPOINT_ENTRIES = 64
+_CHECKPOINT_PAUSE_MS, _CHECKPOINT_MAX_ENTRIES = 1000, 666_667   # RabbitMQ's defaults
 # The volume's mount point. The HA Guide mounts it one level higher, which hides the Erlang cookie.
 DATADIR = "/var/lib/rabbitmq/mnesia"
 # RabbitMQ does not sync a new virtual host's files. After a power loss within about 30 s they are empty, and
@@ -125,10 +129,26 @@ def patches(site: Site) -> tuple[str, ...]:
     return (LOAD_CODE, TELL_LEADERS) if Patch.RABBITMQ in site.distribution.patches else ()
 
 
-def evaluating(*files: str) -> str:
-    """The environment setting that makes Erlang evaluate these files before RabbitMQ starts."""
-    # Erlang splits the variable into words and removes unescaped quotes.
-    return systemd.word("ERL_AFLAGS=" + " ".join(f'-eval file:eval(\\"{file}\\").' for file in files))
+def evaluating(*files: str, expressions: tuple[str, ...] = ()) -> str:
+    """The environment setting that makes Erlang evaluate these files and expressions before RabbitMQ starts.
+
+    Erlang splits the variable into words and removes unescaped quotes, so an expression may contain neither.
+    """
+    of_files = [f'file:eval(\\"{file}\\")' for file in files]
+    flags = [f"-eval {expression}." for expression in (*of_files, *expressions)]
+    return systemd.word("ERL_AFLAGS=" + " ".join(flags))
+
+
+def _takes_checkpoints(site: Site) -> bool:
+    return site.distribution.rabbitmq >= (4, 0)
+
+
+def _checkpoint_expressions(site: Site) -> tuple[str, ...]:
+    """How often a queue asks Ra for a checkpoint. RabbitMQ reads that only from a persistent term."""
+    if not _takes_checkpoints(site):
+        return ()
+    limits = f"{{{_CHECKPOINT_PAUSE_MS},{CHECKPOINT_ENTRIES},{_CHECKPOINT_MAX_ENTRIES}}}"
+    return (f"persistent_term:put(quorum_queue_checkpoint_config,{limits})",)
 
 
 def _config(site: Site, node: Node, spec: MessagingSpec) -> rabbitmq.Document:
@@ -173,12 +193,15 @@ def _listeners(cluster: Cluster, node: Node) -> dict[str, Scalar]:
 
 def _advanced(site: Site, node: Node) -> erlang.Term:
     options = erlang.List((_user_timeout(site),))
+    queues: dict[str, erlang.Term] = {"quorum_cluster_size": replicas(len(site.controllers))}
+    if _takes_checkpoints(site):   # Ra refuses earlier ones. A replica keeps the value of its creation.
+        queues["quorum_min_checkpoint_interval"] = CHECKPOINT_ENTRIES
     return erlang.proplist({
         "kernel": erlang.proplist({
             "inet_dist_use_interface": _address(node.replication),
             "inet_dist_listen_options": options,
             "inet_dist_connect_options": options}),
-        "rabbit": erlang.proplist({"quorum_cluster_size": replicas(len(site.controllers))}),
+        "rabbit": erlang.proplist(queues),
         "aten": erlang.proplist({"poll_interval": site.timers.ms("rabbitmq.aten_poll_interval")}),
     })
 
@@ -231,7 +254,7 @@ def _broker_drop_in(site: Site) -> systemd.Document:
         "Service": {
             "Restart": "on-failure",
             "RestartSec": site.timers.seconds("systemd.restart_delay"),
-            "Environment": evaluating(*patches(site), SYNC_QUEUES),
+            "Environment": evaluating(*patches(site), SYNC_QUEUES, expressions=_checkpoint_expressions(site)),
             "ExecStartPost": WRITTEN,
             "TimeoutStartSec": waiting_s + 300,
         },
