@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 
 from rich.console import Console
 from rich.padding import Padding
+from rich.table import Table
 from rich.text import Text
 
 from fournines.blueprint.files import NodeFile
@@ -29,6 +30,14 @@ def plain_screen() -> Console:
 def line(*parts: str | tuple[str, str]) -> Text:
     """A line made of strings and (string, style) pairs."""
     return Text.assemble(*parts)
+
+
+def plain_table(*columns: str | Text) -> Table:
+    """A table without borders, whose long cells wrap."""
+    table = Table(box=None, header_style=QUIET, padding=(0, 2, 0, 0))
+    for column in columns:
+        table.add_column(column, overflow="fold")
+    return table
 
 
 def indented(console: Console, text: Text, columns: int) -> None:

@@ -36,7 +36,7 @@ def exporter(file: MaybeFile = None,
              interval: Annotated[str, typer.Option(
                  "--interval", metavar="TIME", help="The pause between polls, from 1s to 5m.")] = "60s",
              via: ViaOption = Via.AUTO, ssh_config: SshConfig = None) -> int:
-    """Serve invariants, role holders and remaining failure tolerance as Prometheus metrics.
+    """Serve invariants, role holders, remaining failure tolerance and capacity as Prometheus metrics.
 
     Polls in the background, so a scrape never waits for the nodes. Changes of health are logged on standard
     error. Runs until Ctrl-C or SIGTERM, then exits with 0.

@@ -67,7 +67,7 @@ def status(file: MaybeFile = None, as_json: Json = False, via: ViaOption = Via.A
            interval: Annotated[str, typer.Option(
                "--interval", metavar="TIME",
                help=f"The pause between the polls of --watch. Default: {WATCH_INTERVAL}.")] = "") -> int:
-    """Show which services work, VIP holders, the database writer, layer health and failure tolerance.
+    """Show which services work, role holders, layer health, failure tolerance and capacity.
 
     Each API is sent a real request through its VIP. Exit code 0 if every service works, every layer has
     enough healthy members and every singleton role has one holder, even when degraded; else 1.

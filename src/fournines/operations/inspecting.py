@@ -6,7 +6,6 @@ import asyncio
 from collections.abc import AsyncIterator, Callable, Mapping
 from contextlib import asynccontextmanager
 from dataclasses import replace
-from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -15,11 +14,12 @@ from fournines.operations.connection import Location, Via, connected
 from fournines.operations.context import Notify, Opened, ignore
 
 if TYPE_CHECKING:
+    from fournines.blueprint.snapshot import Snapshot
     from fournines.cluster.secrets import SecretStore
     from fournines.engine.compile import Blueprint
     from fournines.engine.plan import Plan
-    from fournines.engine.status import Status
     from fournines.engine.verify import Checked
+    from fournines.report.cluster.cloud_status import CloudStatus
     from fournines.transport.node import Node
 
 
@@ -71,8 +71,8 @@ def plan(opened: Opened, *, via: Via = Via.AUTO, ssh_config: Path | None = None,
     return asyncio.run(run())
 
 
-def status(opened: Opened, *, via: Via = Via.AUTO, ssh_config: Path | None = None) -> Status:
-    """Get each service's state, the singleton roles, each layer's health and the failure tolerance."""
+def status(opened: Opened, *, via: Via = Via.AUTO, ssh_config: Path | None = None) -> CloudStatus:
+    """Get each service's state, the singleton roles, each layer's health, failure tolerance and capacity."""
     found, _ = health(opened, via=via, ssh_config=ssh_config)
     return found
 
@@ -97,24 +97,29 @@ def verify(opened: Opened, *, wait_s: float = 0.0, via: Via = Via.AUTO, ssh_conf
 
 
 def health(opened: Opened, *, wait_s: float = 0.0, via: Via = Via.AUTO, ssh_config: Path | None = None,
-           on_wait: Callable[[str, float], None] | None = None) -> tuple[Status, tuple[Checked, ...]]:
+           on_wait: Callable[[str, float], None] | None = None) -> tuple[CloudStatus, tuple[Checked, ...]]:
     """The results of ``status`` and ``verify`` from the same probes, after waiting as ``verify`` does."""
     from fournines.engine.observe_for import observe_for
     from fournines.engine.verify import verify as evaluate
     from fournines.engine.wait_healthy import check
+    from fournines.operations import capacity
     from fournines.operations.record import releases
 
     location = opened.locate(via, ssh_config)
     opened = opened.with_settings(location.substitute)
     paced = location.is_paced(opened.cluster)
 
-    async def run() -> tuple[Status, tuple[Checked, ...]]:
+    async def run() -> tuple[CloudStatus, tuple[Checked, ...]]:
         async with _prepared(opened, opened.store(), location) as (nodes, blueprint):
             if wait_s:
                 await check(blueprint, nodes, wait_s, on_wait, paced=paced)
-            judge = partial(releases.status, opened.cluster, blueprint)
-            snapshot = await observe_for(judge, nodes, (*blueprint.probes, releases.probe(opened.cluster)),
-                                         paced=paced)
+            cluster = opened.cluster
+
+            def judge(snapshot: Snapshot) -> CloudStatus:
+                return capacity.added(releases.status(cluster, blueprint, snapshot), cluster, snapshot)
+
+            probes = (*blueprint.probes, releases.probe(cluster), *capacity.probes(cluster))
+            snapshot = await observe_for(judge, nodes, probes, paced=paced)
             return judge(snapshot), evaluate(blueprint, snapshot)
 
     return asyncio.run(run())

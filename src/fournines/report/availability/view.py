@@ -9,12 +9,11 @@ from rich.padding import Padding
 from rich.table import Table
 from rich.text import Text
 
-from fournines.console import BAD, DOUBTFUL, GOOD, QUIET, STRONG, count, line
+from fournines.console import BAD, DOUBTFUL, GOOD, QUIET, STRONG, count, line, plain_table
 from fournines.drills.views.budget import ALLOWED_S, AVAILABILITY, YEAR_S
 from fournines.report.availability.estimate import FAILOVER, Contribution, Estimate, ServiceEstimate
 from fournines.report.availability.failovers import label
 from fournines.report.availability.rates import HOUR_S, MANUAL_RECOVERY, PROCESS, Rates
-from fournines.report.cluster.tables import plain_table
 
 _TARGET = {True: ("met", GOOD), False: ("missed", BAD), None: ("unknown", DOUBTFUL)}
 

@@ -10,8 +10,10 @@ from prometheus_client import CollectorRegistry, generate_latest
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
+from fournines.blueprint.capacity import Capacity, ZoneCapacity
 from fournines.engine.status import State, Status
 from fournines.engine.verify import Checked
+from fournines.report.cluster.cloud_status import capacity_of
 from fournines.report.cluster.poll import Poll
 
 Sample = tuple[Sequence[str], float]
@@ -63,6 +65,7 @@ class Metrics(Collector):
             yield from self._roles(poll.status)
             yield from self._redundancy(poll.status)
             yield from self._storage(poll.status)
+            yield from self._capacity(capacity_of(poll.status))
             yield self._gauge(
                 "stuck_resource_seconds", "How long a tenant's stuck resource has been in its state. Only "
                 "the oldest of each kind are listed.", ("kind", "id", "project", "host", "status"),
@@ -127,6 +130,38 @@ class Metrics(Collector):
                           ("storage", "check", "severity"),
                           (((each.name, check.code, check.severity.value), 1)
                            for each in status.storage for check in each.checks))
+
+    def _capacity(self, capacity: Capacity) -> Iterator[Metric]:
+        parts = {"zones": capacity.zones, "pools": capacity.pools, "floating_ips": capacity.floating_ips}
+        yield self._gauge("capacity_unknown", "1 if the capacity of `zones`, `pools` or `floating_ips` could "
+                          "not be read. Their metrics are then absent.", ("part",),
+                          (((name,), part is None) for name, part in parts.items()))
+        yield from self._zones(capacity.zones or ())
+        for name, text in (("used_bytes", "The data in a Ceph pool, without replicas."),
+                           ("free_bytes", "How much more it can store. Pools on the same OSDs share this.")):
+            yield self._gauge(f"pool_{name}", text, ("pool",),
+                              (((pool.name,), getattr(pool, name)) for pool in capacity.pools or ()))
+        for name, text in (("used", "Allocated addresses in an external network's pools, also of routers."),
+                           ("free", "Addresses that are left for floating IPs.")):
+            yield self._gauge(f"floating_ips_{name}", text, ("network", "id"),
+                              (((each.network, each.id), getattr(each, name))
+                               for each in capacity.floating_ips or ()))
+
+    def _zones(self, zones: Sequence[ZoneCapacity]) -> Iterator[Metric]:
+        yield self._gauge("zone_computes", "The computes of an availability zone, without simulated ones.",
+                          ("zone",), (((zone.name,), zone.computes) for zone in zones))
+        yield self._gauge("zone_computes_in_service", "The computes that are enabled and up.", ("zone",),
+                          (((zone.name,), zone.in_service) for zone in zones))
+        for name, text in (
+                ("physical", "What the computes have of a Placement resource class, less what is reserved."),
+                ("capacity", "The physical amount times the allocation ratios."),
+                ("used", "The amount that is allocated to instances."),
+                ("free", "The amount that is left on computes that are enabled and up."),
+                ("free_after_loss", "What would be free after evacuating the largest compute. Negative if "
+                                    "its instances do not fit.")):
+            yield self._gauge(f"zone_{name}", text, ("zone", "resource"),
+                              (((zone.name, resource.name), getattr(resource, name))
+                               for zone in zones for resource in zone.resources))
 
     def _gauge(self, name: str, text: str, labels: Sequence[str], samples: Iterable[Sample]) -> Metric:
         gauge = GaugeMetricFamily(f"fournines_{name}", text, labels=["cluster", *labels])

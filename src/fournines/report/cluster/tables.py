@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 
 from rich.console import Console
-from rich.table import Table
 from rich.text import Text
 
 from fournines.blueprint.contribution import StorageReport, StuckResource
@@ -13,10 +12,12 @@ from fournines.blueprint.node_names import IN_FULL, name_list
 from fournines.blueprint.reasons import listed, of_nodes
 from fournines.cluster import sizes
 from fournines.cluster.timers import ChainRow, Row
-from fournines.console import BAD, DOUBTFUL, GOOD, QUIET, STRONG, count, line
+from fournines.console import BAD, DOUBTFUL, GOOD, QUIET, STRONG, count, line, plain_table
 from fournines.engine.status import Condition, Loss, MembersStatus, SingletonStatus, State, Status
 from fournines.engine.verify import UNKNOWN, Checked
 from fournines.findings import Finding, Severity, worst_first
+from fournines.report.cluster.capacity_view import show_capacity
+from fournines.report.cluster.cloud_status import capacity_of
 from fournines.report.cluster.poll import state_words
 
 _SEVERITY = {Severity.ERROR: BAD, Severity.WARNING: DOUBTFUL, Severity.INFO: QUIET}
@@ -80,6 +81,7 @@ def show_status(console: Console, status: Status) -> None:
     console.print()
     for storage in status.storage:
         _show_storage(console, storage)
+    show_capacity(console, capacity_of(status))
     if status.stuck:
         _show_stuck(console, status.stuck)
     if status.self_tests:
@@ -207,11 +209,3 @@ def show_timers(console: Console, rows: Sequence[Row], chains: Sequence[ChainRow
     for chain in chains:
         table.add_row(chain.name, chain.lower, chain.upper, Text(chain.waits, style=QUIET))
     console.print(table)
-
-
-def plain_table(*columns: str | Text) -> Table:
-    """A table without borders, whose long cells wrap."""
-    table = Table(box=None, header_style=QUIET, padding=(0, 2, 0, 0))
-    for column in columns:
-        table.add_column(column, overflow="fold")
-    return table
