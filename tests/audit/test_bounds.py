@@ -32,8 +32,38 @@ def test_a_binary_log_needs_an_effective_limit(options, expected):
     assert severities("DEP007", {"my.cnf": f"[mysqld]\n{options}\n"}) == expected
 
 
+@pytest.mark.parametrize(("options", "expected"), [
+    ("", NOTE),   # it may be either program
+    ("mysqlx-bind-address = 127.0.0.1", []),
+    ("innodb_redo_log_capacity = 2G", []),
+    ("loose-mysqlx = OFF", NOTE),
+    ("mysqlx = OFF\nbinlog_expire_logs_seconds = 0", WARNING),
+    ("mysqlx = OFF\nexpire_logs_days = 0", WARNING),
+    ("mysqlx = OFF\nbinlog_expire_logs_seconds = 600\nexpire_logs_days = 0", []),
+    ("wsrep_sst_method = mariabackup", WARNING),
+    ("[mariadb-10.11]", WARNING),
+])
+def test_only_mysql_8_expires_its_binary_log_by_default(options, expected):
+    assert severities("DEP007", {"my.cnf": f"[mysqld]\nlog_bin = a\n{options}\n"}) == expected
+
+
+@pytest.mark.parametrize(("package", "expected"), [
+    ("ii  mysql-server-8.0  8.0.39-0ubuntu0.22.04.1", []),
+    ("mysql-community-server-8.4.2-1.el9.x86_64", []),
+    ("mysql-community-server-5.7.44-1.el7.x86_64", WARNING),
+    ("ii  mariadb-server  1:10.11.6-0+deb12u1", WARNING),
+    ("ii  mysql-client  8.0.39-0ubuntu0.22.04.1", NOTE),
+])
+def test_the_installed_package_tells_the_default_expiry(package, expected):
+    assert severities("DEP007", {"my.cnf": "[mysqld]\nlog_bin = a\n", "packages": f"{package}\n"}) == expected
+
+
+def test_a_file_in_a_directory_of_mariadb_has_no_default_expiry():
+    assert severities("DEP007", {"galera.cnf": "[mysqld]\nlog_bin = a\n"}) == WARNING
+
+
 def test_a_limit_on_one_member_does_not_count_for_another():
-    logging = "[mysqld]\nlog_bin = a\n"
+    logging = "[mariadb]\nlog_bin = a\n"
     files = {"my.cnf": f"{logging}expire_logs_days = 3\n", "db2 my.cnf": logging}
     assert severities("DEP007", files) == WARNING
 

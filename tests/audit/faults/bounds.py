@@ -23,8 +23,8 @@ def definitions(settings: dict[str, object], apply_to: str = "streams") -> str:
 
 SEGMENTS = definitions({"stream-max-segment-size-bytes": 5000000})
 FAULTS = (
-    Fault("DEP007", {"my.cnf": f"[mysqld]\nlog-bin{M}\n"},
-          {"my.cnf": "[mysqld]\nlog-bin\nexpire_logs_days = 7\n"}),
+    Fault("DEP007", {"my.cnf": f"[mariadb]\nlog-bin{M}\n"},
+          {"my.cnf": "[mariadb]\nlog-bin\nexpire_logs_days = 7\n"}),
     fault("DEP007", nova=f"{STREAMS}{M}\n", definitions=f"<<{definitions({'max-age': '1h'})}||{SEGMENTS}>>"),
     fault("DEP007", nova=f"{STREAMS}\nrabbit_transient_queues_ttl = <<0||600>>{M}\n", definitions=SEGMENTS),
     fault("DEP007", heat="[DEFAULT]\ntransport_url = rabbit://a,b,c/\n[oslo_messaging_rabbit]\n"

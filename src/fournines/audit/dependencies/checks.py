@@ -309,7 +309,7 @@ def _outside(cloud: Cloud, row: Range) -> Hits:
 
 
 def _unbounded(cloud: Cloud, row: Bounded) -> Hits:
-    """Does any limit apply? It is a note if a file that was not read may set one."""
+    """Does any limit apply? It is a note if an unread file or an unknown default may set one."""
     limits = {key: _by_instance(cloud, key) for key in row.limits}
     for switch in _applying(cloud, row):
         if _matches(OFF, switch.value):
@@ -327,6 +327,8 @@ def _unbounded(cloud: Cloud, row: Bounded) -> Hits:
         if not all(_matches(_ZERO, each.value) for each in found):
             continue
         zero = next((each for each in found if each.instance == own), None)
+        if zero is None and not own.has_known_defaults:
+            known = False
         why = f"{zero.name} is {zero.value}" if zero else f"{row.limits[0].name} is not set"
         yield Hit((zero or switch).at, f"{own.name} {row.what}: {why}", None if known else Severity.INFO,
                   change=_limited(row, zero) if known else None)

@@ -57,6 +57,8 @@ class Instance:
     """False if it may only be a package's default."""
     whole: bool = True
     """False if it includes files that were not read, which may set any option."""
+    has_known_defaults: bool = True
+    """False if it may be one of several programs whose defaults differ."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -143,8 +145,8 @@ def _instances(cloud: Cloud) -> Iterator[tuple[Instance, Iterable[Option]]]:
                    (Option("", "timeout_server", str(proxy.milliseconds("server")), timeout.at),))
 
 
-_SYNONYMS = (("expire_logs_days", "binlog_expire_logs_seconds"), ("TimeoutStartSec", "TimeoutSec"),
-             ("log_bin", "skip_log_bin", "disable_log_bin"))
+_EXPIRY = ("expire_logs_days", "binlog_expire_logs_seconds")
+_SYNONYMS = (_EXPIRY, ("TimeoutStartSec", "TimeoutSec"), ("log_bin", "skip_log_bin", "disable_log_bin"))
 """Options of the database that set the same thing, so that only the last one counts."""
 
 
@@ -154,16 +156,26 @@ def _of_databases(cloud: Cloud) -> Iterator[tuple[Instance, Iterable[Option]]]:
         if not server.options:
             continue
         options = []
-        if server.is_percona:   # it has MySQL 8's default of 30 days
-            options.append(Option("", "binlog_expire_logs_seconds", "2592000", server.at))
         for each in server.options:
             value = (each.value or "ON") if each.name == "log_bin" else each.value   # it needs no file name
             options.append(Option("", each.name, value, each.at))
+        is_mysql_8 = galera.is_mysql_8(cloud, server)
+        if is_mysql_8:
+            options += _expiry_of_mysql_8(server)
         options += _of_unit(cloud, server.node, "mysql-unit")
         for names in _SYNONYMS:
             last = [each for each in options if each.name in names][-1:]
             options = [each for each in options if each.name not in names] + last
-        yield Instance("mysql", "the database", server.node, server.at, whole=server.whole), options
+        yield Instance("mysql", "the database", server.node, server.at, whole=server.whole,
+                       has_known_defaults=is_mysql_8 is not None), options
+
+
+def _expiry_of_mysql_8(server: galera.Server) -> list[Option]:
+    """It is 30 days unless one of the options is set. Of the two, one above zero counts in any order."""
+    given = [option for name in _EXPIRY if (option := server.option(name))]
+    if not given:
+        return [Option("", "binlog_expire_logs_seconds", "2592000", server.at)]
+    return [Option("", each.name, each.value, each.at) for each in given if each.value.strip("0")]
 
 
 def _of_unit(cloud: Cloud, node: str, kind: str) -> Iterator[Option]:

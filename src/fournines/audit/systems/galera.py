@@ -14,6 +14,7 @@ from functools import lru_cache
 from fournines.audit.cloud import Cloud, File
 from fournines.audit.layouts import container_of, inner_path
 from fournines.audit.systems.services import endpoint
+from fournines.audit.systems.versions import DATABASES, version_at
 from fournines.findings import Place
 from fournines.formats import ini
 from fournines.formats.ini import Dialect
@@ -26,6 +27,8 @@ _MAIN_FILES = (
 )
 """The server's top-level option files. The first group with an existing file applies."""
 _DEEPEST_INCLUDE = 10
+_ONLY_MYSQL_8 = re.compile(r"mysqlx(?:_.+)?|authentication_policy|innodb_dedicated_server"
+                           r"|innodb_redo_log_capacity|log_replica_updates|replica_parallel_workers")
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,7 +58,7 @@ class Server:
     """The database server of one node, with every option that it reads, in order.
 
     ``stray`` are options before any [group], which keep it from starting. ``missing`` are includes that were
-    not audited.
+    not audited. ``names_mariadb`` is whether a file or group with its options is named after MariaDB.
     """
 
     node: str
@@ -63,6 +66,7 @@ class Server:
     stray: tuple[Option, ...]
     missing: tuple[MissingInclude, ...]
     at: Place
+    names_mariadb: bool
 
     def option(self, *names: str) -> Option | None:
         """The effective option, which is the last one with any of these names."""
@@ -116,6 +120,21 @@ def servers(cloud: Cloud) -> tuple[Server, ...]:
     return tuple(chosen[node] for node in dict.fromkeys(node for node, _ in found))
 
 
+def is_mysql_8(cloud: Cloud, server: Server) -> bool | None:
+    """Whether it has the defaults of MySQL 8 or later. None if neither its package nor its files tell."""
+    for package in DATABASES:
+        version = version_at(cloud, package, server.at)
+        if version is not None:
+            return not package.lower().startswith("mariadb") and version >= (8, 0)
+    required = [option.name for option in server.options if not option.loose]
+    if server.is_percona or any(_ONLY_MYSQL_8.fullmatch(name) for name in required):
+        return True
+    method = server.option("wsrep_sst_method")
+    if server.names_mariadb or (method is not None and method.value == "mariabackup"):
+        return False
+    return None
+
+
 def serves(document: object) -> bool:
     """Whether a file has server options. Hosts with only clients have a my.cnf too."""
     return (isinstance(document, ini.Document) and document.dialect is Dialect.MY_CNF
@@ -142,7 +161,7 @@ def _server(node: str, files: dict[str, tuple[File, ini.Document]]) -> Server:
         reader.read(path, 0)
     first = files[mains[0] if mains else min(files)][0]
     return Server(node, tuple(reader.options), tuple(reader.stray), tuple(reader.missing),
-                  reader.group or first.at())
+                  reader.group or first.at(), reader.names_mariadb)
 
 
 class _Reader:
@@ -153,6 +172,7 @@ class _Reader:
         self.stray: list[Option] = []
         self.missing: list[MissingInclude] = []
         self.group: Place | None = None   # of the first group that the server reads
+        self.names_mariadb = False
         self._files = files
         self._seen: set[str] = set()   # the server would read a file again, with the same result
 
@@ -165,6 +185,8 @@ class _Reader:
             serves = _SERVER_GROUPS.fullmatch(section.name) is not None
             if serves and self.group is None:
                 self.group = file.at(section.line)
+            if serves and ("mariadb" in path or "mariadb" in section.name):
+                self.names_mariadb = True
             for entry in section.entries:
                 if entry.key.startswith("!"):
                     self._include(entry, file, depth)

@@ -11,7 +11,10 @@ from fournines.audit.layouts import container_of
 from fournines.audit.parsers import packages
 from fournines.findings import Place, Severity
 
-_PROGRAMS = ("haproxy", "keepalived", "corosync", "pacemaker", "rabbitmq-server")
+DATABASES = ("mariadb-server", "MariaDB-server", "mysql-server", "mysql-server-8.0", "mysql-community-server",
+             "mysql-wsrep-server", "percona-server-server")
+"""The packages of a database server."""
+_PROGRAMS = ("haproxy", "keepalived", "corosync", "pacemaker", "rabbitmq-server", *DATABASES)
 
 
 def version_at(cloud: Cloud, program: str, at: Place) -> tuple[int, ...] | None:
