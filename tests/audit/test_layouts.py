@@ -221,3 +221,13 @@ def test_skipped_files_that_look_like_configuration_are_named(read):
     named = summary(evaluate(read({"n1/etc/fstab": "", **others}))).splitlines()[2:-2]
     assert [line.rpartition("/etc/")[2] for line in named] == [
         "redis/sentinel.conf: not an audited format", "host.conf: not an audited format"]
+
+
+@pytest.mark.parametrize(("crontab", "expected"), [
+    ("keystone", [Severity.ERROR]), ("crontabs/keystone", [Severity.ERROR]), ("tabs/root", [Severity.ERROR]),
+    ("crontabs/tmp.Xy12ab", []), ("atjobs/a0000101", []),
+])
+def test_a_rotation_in_a_users_crontab_counts(read, crontab, expected):
+    cloud = read({"n1/etc/keystone/keystone.conf": "[token]\nexpiration = 43200\n",
+                  f"n1/var/spool/cron/{crontab}": "0 */4 * * * /usr/bin/fernet-rotate.sh\n"})
+    assert [verdict.severity for verdict in found(cloud, "KEY002")] == expected

@@ -51,6 +51,16 @@ async def test_the_files_of_a_node_are_evaluated_with_their_permissions(node: Pi
     assert f"ctl1:{etc}/haproxy/haproxy.cfg:3" in {str(verdict.place) for verdict in evaluate(cloud).verdicts}
 
 
+async def test_users_crontabs_are_read(node: PipeNode, tmp_path: Path,
+                                       monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(live, "PATHS", tuple(f"{tmp_path}{path}" for path in live.PATHS))
+    crontab = tmp_path / "var/spool/cron/crontabs/keystone"
+    crontab.parent.mkdir(parents=True)
+    crontab.write_text("@daily keystone-manage fernet_rotate\n")
+    cloud = await collect_live({"ctl1": node})
+    assert [file.path for file in cloud.files if file.kind == "crontab"] == [str(crontab)]
+
+
 class Asked:
     """A node that records its requests, or does not answer."""
 

@@ -9,7 +9,7 @@ from typing import TypeAlias
 
 from fournines.audit.cloud import Enabled, Entries, File, Ignore, Pipeline, Wsgi
 from fournines.audit.layouts import BESIDE_ETC as BESIDE_ETC
-from fournines.audit.layouts import inner_path
+from fournines.audit.layouts import USER_CRONTABS, inner_path
 from fournines.audit.parsers import (
     ceph_conf,
     certificate,
@@ -121,6 +121,10 @@ _CERTIFICATES = (
     r"[^/]+\.(?:pem|crt|cer)")
 """Server certificates. /etc/ssl/certs is left out, because it holds the public CAs."""
 
+_CRONTABS = (r".*/etc/(?:crontab|cron\.d/[\w-]+|kolla/keystone[^/]*/crontab)"
+             rf"|.*(?:{'|'.join(USER_CRONTABS)})/(?!tmp\.)\w[\w.-]*")
+"""crontab(1) writes tmp.XXXXXX before it replaces a user's file."""
+
 _SERVICE = f"(?:{'|'.join(SERVICES)})"
 
 _FORMATS: Mapping[str, tuple[str, Reader]] = {
@@ -128,7 +132,7 @@ _FORMATS: Mapping[str, tuple[str, Reader]] = {
     "sysctl": (r"(?:.*/)?sysctl\.conf|.*/sysctl\.d/[^/]+\.conf", sysctl.parse),
     "memcached-unit": (r".*/systemd/system/memcached\.service(?:\.d/[^/]+\.conf)?", systemd.parse),
     "mysql-unit": (r".*/systemd/system/(?:mariadb|mysqld?)\.service(?:\.d/[^/]+\.conf)?", systemd.parse),
-    "crontab": (r".*/etc/(?:crontab|cron\.d/[\w-]+|kolla/keystone[^/]*/crontab)", crontab.parse),
+    "crontab": (_CRONTABS, crontab.parse),
     "enabled-unit": (r".*/systemd/system/[^/]+\.(?:wants|requires)/[^/]+\.service", _enabled),
     "keepalived": (r"(?:.*/)?keepalived[^/]*\.conf|.*/keepalived/(?:[^/]+/)?[^/]+\.conf", keepalived.parse),
     "corosync": (r"(?:.*/)?corosync\.conf", corosync.parse),

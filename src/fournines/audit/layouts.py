@@ -14,9 +14,14 @@ TREES = (*(f"{path}/*/etc" for path in GENERATED), "/var/snap/*/*/etc", "/sos_co
          "/sos_commands/cluster")
 """Globs of the directories outside /etc that are read with their subdirectories."""
 
+CRON_SPOOL = "/var/spool/cron"
+USER_CRONTABS = (CRON_SPOOL, f"{CRON_SPOOL}/crontabs", f"{CRON_SPOOL}/tabs")
+"""The directories with one crontab per user on Red Hat, Debian and SUSE."""
+
 SINGLE_FILES = ("/var/snap/*/*/*.conf", "/var/snap/*/*/*.cfg", "/var/snap/*/*/*.cnf", "/installed-rpms",
                 "/installed-debs", "/sos_commands/dpkg/dpkg_-l", "/sos_commands/rpm/sh_-c_rpm_*",
-                "/sos_commands/openvswitch/ovs-vsctl_*list_Open_vSwitch")
+                "/sos_commands/openvswitch/ovs-vsctl_*list_Open_vSwitch",
+                *(f"{path}/*" for path in USER_CRONTABS))
 
 SYSTEM = frozenset(("bin", "boot", "dev", "etc", "home", "lib", "lib32", "lib64", "media", "mnt", "openstack",
                     "opt", "proc", "root", "run", "sbin", "snap", "sos_commands", "sos_logs", "sos_reports",
@@ -29,8 +34,8 @@ MACHINES = ("/var/lib/lxc/*/rootfs", "/var/lib/machines/*")
 _PREFIX = re.compile(rf"(?:{'|'.join(GENERATED)})/[^/]+(?=/)|/var/snap/[^/]+/[^/]+(?=/)")
 _KOLLA = re.compile(r"/etc/kolla/[^/]+(?=/)")
 _SOSREPORT = re.compile(r"sosreport-(.+?)(?:-[0-9]+)?-[0-9]{4}-?[0-9]{2}-?[0-9]{2}[\w-]*")
-_MARKERS = ("/etc/", *(f"{path}/" for path in (*BESIDE_ETC, *GENERATED)), "/var/snap/", "/sos_commands/",
-            "/proc/drbd")
+_MARKERS = ("/etc/", *(f"{path}/" for path in (*BESIDE_ETC, *GENERATED, CRON_SPOOL)), "/var/snap/",
+            "/sos_commands/", "/proc/drbd")
 
 
 def _regex(glob: str) -> str:

@@ -17,14 +17,14 @@ from fournines.audit.cloud import Cloud, File, Unread
 from fournines.audit.commands import COMMANDS, Command
 from fournines.audit.formats import PATTERN, by_name, read
 from fournines.audit.inactive import awake
-from fournines.audit.layouts import BESIDE_ETC, GENERATED
+from fournines.audit.layouts import BESIDE_ETC, CRON_SPOOL, GENERATED
 from fournines.audit.skipping import without_unused
 from fournines.blueprint import replies
 from fournines.blueprint.requests import Failed, ReadTree, Reply, Run
 from fournines.errors import Unreachable
 from fournines.transport.node import Node
 
-PATHS = ("/etc", *BESIDE_ETC, *GENERATED)
+PATHS = ("/etc", *BESIDE_ETC, *GENERATED, CRON_SPOOL)
 TIMEOUT_S = 60.0
 COMMAND_TIMEOUT_S = 20.0
 
