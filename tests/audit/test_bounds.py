@@ -6,10 +6,12 @@ import pytest
 
 from fournines.audit.formats import kind_of
 from fournines.audit.parsers import crontab
+from fournines.audit.rule import RULES
 from fournines.audit.views.fix_view import fixes_text
 from fournines.findings import Severity
 
 from .faults.bounds import GALERA, POOLS, ROTATE, SEGMENTS, STREAMS, VRRP, definitions
+from .planting import cloud
 from .test_dependencies import severities
 from .test_fixing import corrected
 
@@ -90,6 +92,16 @@ def test_a_service_without_streams_needs_no_policy():
 ])
 def test_each_notation_of_the_start_timeout(line, expected):
     assert severities("GAL110", {"my.cnf": GALERA, "mysql-unit": f"[Service]\n{line}\n"}) == expected
+
+
+def test_a_short_start_timeout_is_reported_for_the_crash_recovery():
+    """Current versions of MariaDB extend the timeout during a state transfer."""
+    files = cloud({"my.cnf": GALERA, "mysql-unit": "[Service]\nTimeoutStartSec=90\n"})
+    (hit,) = RULES["GAL110"].detect(files)
+    always, _, on_old_versions = hit.what.partition("before 10.4.12")
+    assert "crash recovery" in always
+    assert "state transfer" not in always
+    assert "state transfer" in on_old_versions
 
 
 def test_the_start_timeout_is_that_of_a_members_last_drop_in():

@@ -169,7 +169,8 @@ RANGES = (
     Range("RMQ010", Key("rabbitmq", "", "heartbeat rabbit.heartbeat"), 0, 60,
           "dead connections stay open for that many seconds"),
     Range("GAL110", Key("mysql", "service", "TimeoutStartSec TimeoutSec"), 900, math.inf,
-          "systemd stops a member that takes longer to recover and to receive its state",
+          "systemd stops a member whose crash recovery takes longer, and with MariaDB before 10.4.12 or "
+          "systemd before 236 it may also end a state transfer",
           corrected="infinity", number=systemd.timeout_s,
           when=((Key("mysql", "", "wsrep_cluster_address"), SET),)),
 )

@@ -92,10 +92,12 @@ def xtrabackup(cloud: Cloud) -> Hits:
             yield Hit(method.at, f"wsrep_sst_method is {method.value}")
 
 
-@rule("GAL110", Severity.WARNING, Effect.PERSON, "systemd's start timeout is too short for a state transfer",
-      consequence="A member is not ready until it has recovered and received its state. If systemd stops it "
-                  "before that, each new start begins the transfer again, and the member never rejoins.",
+@rule("GAL110", Severity.WARNING, Effect.PERSON, "systemd's start timeout is too short for a Galera member",
+      consequence="If systemd stops a member before it is ready, each start begins again, and it never "
+                  "rejoins. Nothing extends the timeout during the crash recovery in galera_recovery. "
+                  "During a state transfer MariaDB extends it, but only since 10.1.35, 10.2.17, 10.3.8 and "
+                  "10.4.12, and with systemd 236 or later.",
       fix="set TimeoutStartSec=infinity in a drop-in, or at least the 900 s of MariaDB's own unit",
-      source=f"MariaDB, MDEV-17571 and MDEV-17934; {ISSUES}, issue 450")
+      source=f"MariaDB, sql/wsrep_sst.cc, mariadb.service and MDEV-17571; {ISSUES}, issue 450")
 def start_timeout(cloud: Cloud) -> Hits:
     return unmet(cloud, "GAL110")
