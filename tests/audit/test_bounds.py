@@ -81,6 +81,13 @@ def test_a_policy_may_bound_the_streams_of_a_service(broker, expected):
     assert severities("DEP007", {"nova": nova, **broker}) == expected
 
 
+def test_streams_have_a_maximum_age_without_a_policy():
+    """oslo.messaging declares them with x-max-age, so only the segment size is missing."""
+    (hit,) = RULES["DEP007"].detect(cloud({"nova": f"{STREAMS}\n", "definitions": '{"policies": []}\n'}))
+    assert hit.what.endswith("stream-max-segment-size-bytes is not set")
+    assert "their maximum age is rabbit_transient_queues_ttl" in hit.fix
+
+
 def test_a_service_without_streams_needs_no_policy():
     assert not severities("DEP007", {"nova": STREAMS.replace("true", "false"), "cinder": "[DEFAULT]\n"})
 

@@ -188,8 +188,9 @@ BOUNDS = (
             fix="set rabbit_transient_queues_ttl above 0, or give the streams a policy with max-age"),
     Bounded("DEP007", _STREAMS, (Key("policy", _STREAM_POLICIES, "stream-max-segment-size-bytes"),),
             "keeps up to 500 MB of expired messages in each stream, because only whole segments are dropped",
-            fix="before the streams are declared, give them a policy with a maximum age (max-age) and a "
-                "smaller segment size (stream-max-segment-size-bytes), such as 5000000"),
+            fix="before the streams are declared, give them a policy with a smaller segment size "
+                "(stream-max-segment-size-bytes), such as 5000000; their maximum age is "
+                "rabbit_transient_queues_ttl, unless a policy sets max-age"),
     Bounded("DEP007", _TRANSPORT,
             (_QUEUE_TTL, Key("policy", "all queues classic_queues quorum_queues", "expires")),
             "leaves its reply and fanout queues behind at each restart",
