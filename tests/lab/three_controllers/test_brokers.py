@@ -55,9 +55,12 @@ PASS_TEN_MESSAGES = """
 Exchange = rabbit_misc:r(<<"/">>, exchange, <<>>),
 Content = rabbit_basic:build_content(rabbit_basic:properties([]), binary:copy(<<"x">>, 10000)),
 {ok, Message} = mc_amqpl:message(Exchange, <<"consumed">>, Content),
-Pass = fun(_) -> ok = rabbit_queue_type:publish_at_most_once(Exchange, Message),
-                 timer:sleep(100),
-                 rabbit_amqqueue:basic_get(Q, true, 0, <<"test">>, rabbit_queue_type:init()) end,
+Take = fun Take() -> timer:sleep(100),
+                     case rabbit_amqqueue:basic_get(Q, true, 0, <<"test">>, rabbit_queue_type:init()) of
+                         {empty, _} -> Take();
+                         {ok, _, _, _} -> ok
+                     end end,
+Pass = fun(_) -> ok = rabbit_queue_type:publish_at_most_once(Exchange, Message), Take() end,
 lists:foreach(Pass, lists:seq(1, 10)).
 """
 LOG_OF_CONSUMED = """
