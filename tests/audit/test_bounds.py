@@ -6,10 +6,12 @@ import pytest
 
 from fournines.audit.formats import kind_of
 from fournines.audit.parsers import crontab
+from fournines.audit.rule import RULES
 from fournines.audit.views.fix_view import fixes_text
 from fournines.findings import Severity
 
 from .faults.bounds import GALERA, POOLS, ROTATE, SEGMENTS, STREAMS, VRRP, definitions
+from .planting import cloud
 from .test_dependencies import severities
 from .test_fixing import corrected
 
@@ -32,8 +34,38 @@ def test_a_binary_log_needs_an_effective_limit(options, expected):
     assert severities("DEP007", {"my.cnf": f"[mysqld]\n{options}\n"}) == expected
 
 
+@pytest.mark.parametrize(("options", "expected"), [
+    ("", NOTE),   # it may be either program
+    ("mysqlx-bind-address = 127.0.0.1", []),
+    ("innodb_redo_log_capacity = 2G", []),
+    ("loose-mysqlx = OFF", NOTE),
+    ("mysqlx = OFF\nbinlog_expire_logs_seconds = 0", WARNING),
+    ("mysqlx = OFF\nexpire_logs_days = 0", WARNING),
+    ("mysqlx = OFF\nbinlog_expire_logs_seconds = 600\nexpire_logs_days = 0", []),
+    ("wsrep_sst_method = mariabackup", WARNING),
+    ("[mariadb-10.11]", WARNING),
+])
+def test_only_mysql_8_expires_its_binary_log_by_default(options, expected):
+    assert severities("DEP007", {"my.cnf": f"[mysqld]\nlog_bin = a\n{options}\n"}) == expected
+
+
+@pytest.mark.parametrize(("package", "expected"), [
+    ("ii  mysql-server-8.0  8.0.39-0ubuntu0.22.04.1", []),
+    ("mysql-community-server-8.4.2-1.el9.x86_64", []),
+    ("mysql-community-server-5.7.44-1.el7.x86_64", WARNING),
+    ("ii  mariadb-server  1:10.11.6-0+deb12u1", WARNING),
+    ("ii  mysql-client  8.0.39-0ubuntu0.22.04.1", NOTE),
+])
+def test_the_installed_package_tells_the_default_expiry(package, expected):
+    assert severities("DEP007", {"my.cnf": "[mysqld]\nlog_bin = a\n", "packages": f"{package}\n"}) == expected
+
+
+def test_a_file_in_a_directory_of_mariadb_has_no_default_expiry():
+    assert severities("DEP007", {"galera.cnf": "[mysqld]\nlog_bin = a\n"}) == WARNING
+
+
 def test_a_limit_on_one_member_does_not_count_for_another():
-    logging = "[mysqld]\nlog_bin = a\n"
+    logging = "[mariadb]\nlog_bin = a\n"
     files = {"my.cnf": f"{logging}expire_logs_days = 3\n", "db2 my.cnf": logging}
     assert severities("DEP007", files) == WARNING
 
@@ -49,6 +81,13 @@ def test_a_policy_may_bound_the_streams_of_a_service(broker, expected):
     assert severities("DEP007", {"nova": nova, **broker}) == expected
 
 
+def test_streams_have_a_maximum_age_without_a_policy():
+    """oslo.messaging declares them with x-max-age, so only the segment size is missing."""
+    (hit,) = RULES["DEP007"].detect(cloud({"nova": f"{STREAMS}\n", "definitions": '{"policies": []}\n'}))
+    assert hit.what.endswith("stream-max-segment-size-bytes is not set")
+    assert "their maximum age is rabbit_transient_queues_ttl" in hit.fix
+
+
 def test_a_service_without_streams_needs_no_policy():
     assert not severities("DEP007", {"nova": STREAMS.replace("true", "false"), "cinder": "[DEFAULT]\n"})
 
@@ -60,6 +99,16 @@ def test_a_service_without_streams_needs_no_policy():
 ])
 def test_each_notation_of_the_start_timeout(line, expected):
     assert severities("GAL110", {"my.cnf": GALERA, "mysql-unit": f"[Service]\n{line}\n"}) == expected
+
+
+def test_a_short_start_timeout_is_reported_for_the_crash_recovery():
+    """Current versions of MariaDB extend the timeout during a state transfer."""
+    files = cloud({"my.cnf": GALERA, "mysql-unit": "[Service]\nTimeoutStartSec=90\n"})
+    (hit,) = RULES["GAL110"].detect(files)
+    always, _, on_old_versions = hit.what.partition("before 10.4.12")
+    assert "crash recovery" in always
+    assert "state transfer" not in always
+    assert "state transfer" in on_old_versions
 
 
 def test_the_start_timeout_is_that_of_a_members_last_drop_in():

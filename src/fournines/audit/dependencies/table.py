@@ -169,7 +169,8 @@ RANGES = (
     Range("RMQ010", Key("rabbitmq", "", "heartbeat rabbit.heartbeat"), 0, 60,
           "dead connections stay open for that many seconds"),
     Range("GAL110", Key("mysql", "service", "TimeoutStartSec TimeoutSec"), 900, math.inf,
-          "systemd stops a member that takes longer to recover and to receive its state",
+          "systemd stops a member whose crash recovery takes longer, and with MariaDB before 10.4.12 or "
+          "systemd before 236 it may also end a state transfer",
           corrected="infinity", number=systemd.timeout_s,
           when=((Key("mysql", "", "wsrep_cluster_address"), SET),)),
 )
@@ -187,8 +188,9 @@ BOUNDS = (
             fix="set rabbit_transient_queues_ttl above 0, or give the streams a policy with max-age"),
     Bounded("DEP007", _STREAMS, (Key("policy", _STREAM_POLICIES, "stream-max-segment-size-bytes"),),
             "keeps up to 500 MB of expired messages in each stream, because only whole segments are dropped",
-            fix="before the streams are declared, give them a policy with a maximum age (max-age) and a "
-                "smaller segment size (stream-max-segment-size-bytes), such as 5000000"),
+            fix="before the streams are declared, give them a policy with a smaller segment size "
+                "(stream-max-segment-size-bytes), such as 5000000; their maximum age is "
+                "rabbit_transient_queues_ttl, unless a policy sets max-age"),
     Bounded("DEP007", _TRANSPORT,
             (_QUEUE_TTL, Key("policy", "all queues classic_queues quorum_queues", "expires")),
             "leaves its reply and fanout queues behind at each restart",
