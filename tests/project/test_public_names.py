@@ -40,7 +40,7 @@ RESULTS = {
     "engine.status:SingletonStatus": "name holders",
     "engine.status:Status": "serves singletons members",
     "engine.verify:Checked": "finding",
-    "report.cluster.cloud_status:CloudStatus": "serves singletons members capacity",
+    "engine.status:Status": "serves singletons members capacity",
     "blueprint.capacity:Capacity": "zones pools floating_ips",
 }
 

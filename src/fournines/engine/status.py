@@ -7,6 +7,7 @@ from dataclasses import asdict, dataclass, field
 from datetime import UTC, datetime
 from enum import StrEnum
 
+from fournines.blueprint.capacity import Capacity
 from fournines.blueprint.contribution import Members, SelfTest, Singleton, StorageReport, StuckResource
 from fournines.blueprint.drained import drained_nodes
 from fournines.blueprint.predicate import holders
@@ -121,6 +122,8 @@ class Status:
     """What is left of a change of release, if anything."""
     stuck: tuple[StuckResource, ...] = ()
     """Tenants' resources that have been in a transitional state for too long: the oldest of each kind."""
+    capacity: Capacity = field(default_factory=Capacity)
+    """How full the cloud is. It has no effect on ``state``."""
 
     @property
     def state(self) -> State:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import fields
+from dataclasses import replace
 
 from fournines.blueprint.capacity import Capacity
 from fournines.blueprint.snapshot import Probe, Snapshot
@@ -10,7 +10,6 @@ from fournines.cluster.topology import Cluster
 from fournines.engine.status import Status
 from fournines.layers.ceph import pool_capacity
 from fournines.layers.openstack.capacity import floating_ips, zones
-from fournines.report.cluster.cloud_status import CloudStatus
 
 
 def probes(cluster: Cluster) -> tuple[Probe, ...]:
@@ -18,9 +17,8 @@ def probes(cluster: Cluster) -> tuple[Probe, ...]:
     return (*zones.probes(cluster), *pool_capacity.probes(cluster), *floating_ips.probes(cluster))
 
 
-def added(status: Status, cluster: Cluster, snapshot: Snapshot) -> CloudStatus:
+def added(status: Status, cluster: Cluster, snapshot: Snapshot) -> Status:
     """The status with what those probes have found."""
     capacity = Capacity(zones.read(cluster, snapshot), pool_capacity.read(cluster, snapshot),
                         floating_ips.read(cluster, snapshot))
-    health = {each.name: getattr(status, each.name) for each in fields(Status)}
-    return CloudStatus(**health, capacity=capacity)
+    return replace(status, capacity=capacity)

@@ -18,8 +18,8 @@ if TYPE_CHECKING:
     from fournines.cluster.secrets import SecretStore
     from fournines.engine.compile import Blueprint
     from fournines.engine.plan import Plan
+    from fournines.engine.status import Status
     from fournines.engine.verify import Checked
-    from fournines.report.cluster.cloud_status import CloudStatus
     from fournines.transport.node import Node
 
 
@@ -71,7 +71,7 @@ def plan(opened: Opened, *, via: Via = Via.AUTO, ssh_config: Path | None = None,
     return asyncio.run(run())
 
 
-def status(opened: Opened, *, via: Via = Via.AUTO, ssh_config: Path | None = None) -> CloudStatus:
+def status(opened: Opened, *, via: Via = Via.AUTO, ssh_config: Path | None = None) -> Status:
     """Get each service's state, the singleton roles, each layer's health, failure tolerance and capacity."""
     found, _ = health(opened, via=via, ssh_config=ssh_config)
     return found
@@ -97,7 +97,7 @@ def verify(opened: Opened, *, wait_s: float = 0.0, via: Via = Via.AUTO, ssh_conf
 
 
 def health(opened: Opened, *, wait_s: float = 0.0, via: Via = Via.AUTO, ssh_config: Path | None = None,
-           on_wait: Callable[[str, float], None] | None = None) -> tuple[CloudStatus, tuple[Checked, ...]]:
+           on_wait: Callable[[str, float], None] | None = None) -> tuple[Status, tuple[Checked, ...]]:
     """The results of ``status`` and ``verify`` from the same probes, after waiting as ``verify`` does."""
     from fournines.engine.observe_for import observe_for
     from fournines.engine.verify import verify as evaluate
@@ -109,13 +109,13 @@ def health(opened: Opened, *, wait_s: float = 0.0, via: Via = Via.AUTO, ssh_conf
     opened = opened.with_settings(location.substitute)
     paced = location.is_paced(opened.cluster)
 
-    async def run() -> tuple[CloudStatus, tuple[Checked, ...]]:
+    async def run() -> tuple[Status, tuple[Checked, ...]]:
         async with _prepared(opened, opened.store(), location) as (nodes, blueprint):
             if wait_s:
                 await check(blueprint, nodes, wait_s, on_wait, paced=paced)
             cluster = opened.cluster
 
-            def judge(snapshot: Snapshot) -> CloudStatus:
+            def judge(snapshot: Snapshot) -> Status:
                 return capacity.added(releases.status(cluster, blueprint, snapshot), cluster, snapshot)
 
             probes = (*blueprint.probes, releases.probe(cluster), *capacity.probes(cluster))

@@ -13,7 +13,6 @@ from prometheus_client.registry import Collector
 from fournines.blueprint.capacity import Capacity, ZoneCapacity
 from fournines.engine.status import State, Status
 from fournines.engine.verify import Checked
-from fournines.report.cluster.cloud_status import capacity_of
 from fournines.report.cluster.poll import Poll
 
 Sample = tuple[Sequence[str], float]
@@ -65,7 +64,7 @@ class Metrics(Collector):
             yield from self._roles(poll.status)
             yield from self._redundancy(poll.status)
             yield from self._storage(poll.status)
-            yield from self._capacity(capacity_of(poll.status))
+            yield from self._capacity(poll.status.capacity)
             yield self._gauge(
                 "stuck_resource_seconds", "How long a tenant's stuck resource has been in its state. Only "
                 "the oldest of each kind are listed.", ("kind", "id", "project", "host", "status"),

@@ -17,7 +17,6 @@ from fournines.engine.status import Condition, Loss, MembersStatus, SingletonSta
 from fournines.engine.verify import UNKNOWN, Checked
 from fournines.findings import Finding, Severity, worst_first
 from fournines.report.cluster.capacity_view import show_capacity
-from fournines.report.cluster.cloud_status import capacity_of
 from fournines.report.cluster.poll import state_words
 
 _SEVERITY = {Severity.ERROR: BAD, Severity.WARNING: DOUBTFUL, Severity.INFO: QUIET}
@@ -81,7 +80,7 @@ def show_status(console: Console, status: Status) -> None:
     console.print()
     for storage in status.storage:
         _show_storage(console, storage)
-    show_capacity(console, capacity_of(status))
+    show_capacity(console, status.capacity)
     if status.stuck:
         _show_stuck(console, status.stuck)
     if status.self_tests:
