@@ -54,13 +54,16 @@ class Nova:
         spec = self._find(objects.RequestSpec, context, server)
         instance, cell, in_cell = self._find_in_cells(context, server)
         error = self._errors.BuildAbortException(instance_uuid=server, reason=REASON)
+        if request is not None:
+            for disk in request.block_device_mappings:
+                disk._context = context   # only RPC would have given them one
         if request is not None and instance is None:
             self._conductor._bury_in_cell0(context, spec, error, build_requests=[request],
                                            block_device_mapping=request.block_device_mappings,
                                            tags=request.tags)
         elif request is not None:
-            for mapping in objects.BlockDeviceMappingList.get_by_instance_uuid(in_cell, server):
-                mapping.destroy()   # the conductor may have created only some
+            for disk in objects.BlockDeviceMappingList.get_by_instance_uuid(in_cell, server):
+                disk.destroy()   # the conductor may have created only some
             self._conductor._cleanup_build_artifacts(context, error, [instance], [request], [spec],
                                                      request.block_device_mappings, request.tags,
                                                      {server: cell})
