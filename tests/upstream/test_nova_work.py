@@ -42,7 +42,7 @@ def request(name):
         project_id="project", user_id="user", system_metadata={}, metadata={}, image_ref="", root_gb=1)
     disks = objects.BlockDeviceMappingList(objects=[objects.BlockDeviceMapping(
         context, instance_uuid=server, source_type="volume", destination_type="volume", volume_id=name,
-        volume_size=1, boot_index=0)])
+        volume_size=1, boot_index=0, device_name=None)])
     spec = objects.RequestSpec.from_components(context, server, {}, flavor, None, None, {}, None, None,
                                                security_groups=objects.SecurityGroupList(objects=[]))
     spec.create()

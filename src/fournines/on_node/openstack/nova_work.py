@@ -47,6 +47,14 @@ class Nova:
                     continue
         return None, None, None
 
+    def _disks_of(self, context: Any, request: Any) -> list[Any]:
+        """Its block device mappings as new objects. Nova writes only fields that count as changed."""
+        disks = []
+        for stored in request.block_device_mappings:
+            fields = {name: getattr(stored, name) for name in stored.fields if stored.obj_attr_is_set(name)}
+            disks.append(self._objects.BlockDeviceMapping(context, **fields))
+        return disks
+
     def fail(self, server: str) -> str:
         """Go on from wherever the conductor stopped, and return the outcome."""
         objects, context = self._objects, self._contexts.get_admin_context()
@@ -54,18 +62,15 @@ class Nova:
         spec = self._find(objects.RequestSpec, context, server)
         instance, cell, in_cell = self._find_in_cells(context, server)
         error = self._errors.BuildAbortException(instance_uuid=server, reason=REASON)
-        if request is not None:
-            for disk in request.block_device_mappings:
-                disk._context = context   # only RPC would have given them one
         if request is not None and instance is None:
             self._conductor._bury_in_cell0(context, spec, error, build_requests=[request],
-                                           block_device_mapping=request.block_device_mappings,
+                                           block_device_mapping=self._disks_of(context, request),
                                            tags=request.tags)
         elif request is not None:
             for disk in objects.BlockDeviceMappingList.get_by_instance_uuid(in_cell, server):
                 disk.destroy()   # the conductor may have created only some
             self._conductor._cleanup_build_artifacts(context, error, [instance], [request], [spec],
-                                                     request.block_device_mappings, request.tags,
+                                                     self._disks_of(context, request), request.tags,
                                                      {server: cell})
         elif instance is None or instance.vm_state != "building" or instance.host is not None:
             return "it had ended"
