@@ -12,10 +12,8 @@ import json
 import subprocess
 import sys
 import time
-from contextlib import suppress
 from pathlib import Path
 
-from fournines.errors import LabError
 from fournines.lab.lab import Lab
 from fournines.operations.context import open_cluster
 
@@ -78,9 +76,8 @@ def run(file: Path, minutes: int, samples: Path) -> None:
                 print(json.dumps({"at_s": time.time(), "cycles": done, "stores": stores}), file=output,
                       flush=True)
                 node, unit = next(restarts)
-                with suppress(LabError):   # that node is off
-                    restart = lab.machine(node).enter_argv(("systemctl", "restart", "--no-block", unit))
-                    subprocess.run(restart, check=False)
+                subprocess.run(lab.machine(node).enter_argv(("systemctl", "restart", "--no-block", unit)),
+                               check=False)
         finally:
             churn.terminate()
             churn.wait()
