@@ -1,4 +1,4 @@
-"""Time and memory of ``render`` and ``plan`` for examples/cloud.yaml with many computes.
+"""Time and memory of ``render``, ``plan`` and ``status`` for examples/cloud.yaml with many computes.
 
 Each measurement is a new process that runs the real command. The nodes are in-memory fakes, so SSH and the
 nodes' own work are not included. They are empty, which gives the largest plan. Usage:
@@ -20,7 +20,8 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 EXAMPLE = ROOT / "examples" / "cloud.yaml"
-COMMANDS = {"render": (("render", "--json"), 0), "plan": (("plan", "--via", "ssh"), 2)}
+COMMANDS = {"render": (("render", "--json"), 0), "status": (("status", "--via", "ssh"), 1),
+            "plan": (("plan", "--via", "ssh"), 2)}
 """The arguments and the expected exit code."""
 ON_FAKE_NODES = """
 from fake_node import FakeNode

@@ -253,13 +253,18 @@ class OnEvery:
 
 @dataclass(frozen=True, slots=True)
 class OnAny:
-    """Holds on at least one of ``nodes``."""
+    """Holds on at least one of ``nodes``. Those after the first such node are not read."""
 
     nodes: tuple[str, ...]
     part: Predicate
 
     def evaluate(self, snapshot: Snapshot, node: str) -> Evaluation:
-        return _any([self.part.evaluate(snapshot, each) for each in self.nodes])
+        evaluations = []
+        for each in snapshot.in_turn(self.nodes):
+            evaluations.append(self.part.evaluate(snapshot, each))
+            if evaluations[-1].truth:
+                break
+        return _any(evaluations)
 
     def __str__(self) -> str:
         return f"on any of {name_list(self.nodes)}: {self.part}"

@@ -8,7 +8,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from fournines.blueprint.predicate import Predicate
-from fournines.blueprint.requests import Failed, Reply, Request
+from fournines.blueprint.requests import Failed, Reply, Request, UnitFacts
 from fournines.blueprint.snapshot import Absent, Gone, Probe, Snapshot, combined
 from fournines.blueprint.steps import Step
 from fournines.errors import Unreachable
@@ -47,12 +47,12 @@ async def observe_paced(nodes: Mapping[str, Node], probes: Sequence[Probe],
                         timeout_s: float = OBSERVE_TIMEOUT_S) -> Snapshot:
     """Like ``observe``, with few probes at a time. A whole cloud's probes together overload a lab host.
 
-    Probes with the same requests run together. A node that is gone gets no further probes, so that its
-    timeout passes only once.
+    Probes that share their requests run together. A node that is gone gets no further probes, so that
+    its timeout passes only once.
     """
     groups: list[list[Probe]] = []
     for probe in probes:
-        if group := next((each for each in groups if each[0].requests == probe.requests), None):
+        if group := next((each for each in groups if _share_requests(each[0], probe)), None):
             group.append(probe)
         else:
             groups.append([probe])
@@ -61,7 +61,8 @@ async def observe_paced(nodes: Mapping[str, Node], probes: Sequence[Probe],
 
     async def run(group: Sequence[Probe]) -> Snapshot:
         async with room:
-            asked = {name: nodes[name] for name in group[0].requests if name in nodes and name not in gone}
+            names = {name for probe in group for name in probe.requests}
+            asked = {name: node for name, node in nodes.items() if name in names and name not in gone}
             found = await observe(asked, group, only, timeout_s=timeout_s)
             gone.update(found.gone)
             return Snapshot(found.values, {})
@@ -70,6 +71,11 @@ async def observe_paced(nodes: Mapping[str, Node], probes: Sequence[Probe],
     parts = await asyncio.gather(*map(run, groups))
     lost = Snapshot({}, {name: gone[name] for name in nodes if name in gone})
     return combined((without_values, *parts, lost))
+
+
+def _share_requests(one: Probe, other: Probe) -> bool:
+    requests = (*one.requests.values(), *other.requests.values())
+    return one.requests == other.requests or all(isinstance(each, UnitFacts) for each in requests)
 
 
 async def observe_twice(nodes: Mapping[str, Node], probes: Sequence[Probe],
@@ -89,16 +95,28 @@ async def observe_twice(nodes: Mapping[str, Node], probes: Sequence[Probe],
 
 async def _probe_node(name: str, node: Node, probes: Sequence[Probe], timeout_s: float,
                 gently: bool) -> Mapping[str, object] | Gone:
+    """Several probes may share one request. All units share one, because each would start a systemctl."""
+    own = [probe.requests[name] for probe in probes]
+    units = (unit for request in own if isinstance(request, UnitFacts) for unit in request.units)
+    all_units = UnitFacts(tuple(dict.fromkeys(units)))
+    shared = [all_units if isinstance(request, UnitFacts) else request for request in own]
     requests: list[Request] = []
-    for probe in probes:
-        if probe.requests[name] not in requests:   # several probes may share one request
-            requests.append(probe.requests[name])
+    for request in shared:
+        if request not in requests:
+            requests.append(request)
     try:
         replies = (await _one_by_one(node, requests, timeout_s) if gently
                    else await node.ask(requests, together=True, timeout_s=timeout_s))
     except Unreachable as problem:
         return Gone(problem.message_for(name))
-    return {probe.name: _typed(probe, replies[requests.index(probe.requests[name])]) for probe in probes}
+    return {probe.name: _typed(probe, _part_for(probe.requests[name], replies[requests.index(request)]))
+            for probe, request in zip(probes, shared, strict=True)}
+
+
+def _part_for(request: Request, reply: Reply) -> Reply:
+    if isinstance(request, UnitFacts) and isinstance(reply, Mapping):
+        return {unit: reply[unit] for unit in request.units if unit in reply}
+    return reply
 
 
 async def _one_by_one(node: Node, requests: Sequence[Request], timeout_s: float) -> list[Reply]:

@@ -74,7 +74,7 @@ def settings_of(blueprint, **changes):
 def test_a_controller_is_gone_after_two_minutes_without_a_heartbeat_or_an_answer(
         blueprint, monkeypatch, alive, answers_until, first):
     settings = settings_of(blueprint, heartbeats=["one"], when_silent=[], divert_unit="", has_heat=False,
-                           cinder_work=[])
+                           cinder_work=[], nova_work=[], abandoned=[])
     watching = Scripted(settings, alive)
     monkeypatch.setattr(cut_off, "answers", lambda address, port: watching.polls <= answers_until)
     for _ in range(30):

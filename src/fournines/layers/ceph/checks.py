@@ -10,7 +10,7 @@ from fournines.blueprint.contribution import HealthCheck, Invariant, StorageRepo
 from fournines.blueprint.predicate import All, Fact, FirstKnown
 from fournines.blueprint.snapshot import Probe, Snapshot
 from fournines.findings import Severity
-from fournines.layers.ceph import health, room
+from fournines.layers.ceph import health, reports, room
 from fournines.layers.ceph.topology import REPLICAS, Topology
 
 CHECKS = "ceph.checks"
@@ -56,7 +56,7 @@ def parse_checks(report: Any) -> Checks:
 
 def probes(ceph: Topology) -> tuple[Probe, ...]:
     """The first shares its request with ``health.BLOCKED``."""
-    return (Probe(CHECKS, dict.fromkeys(ceph.monitors, health.HEALTH), parse_checks, costly=True),
+    return (Probe(CHECKS, dict.fromkeys(ceph.monitors, reports.request("health")), parse_checks, costly=True),
             room.probe(ceph.monitors))
 
 

@@ -27,6 +27,7 @@ from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run, UnixAsk
 from fournines.blueprint.snapshot import Probe, Snapshot
 from fournines.blueprint.steps import Meter
 from fournines.findings import Severity
+from fournines.layers.ceph import reports
 from fournines.layers.ceph.artifacts import OSD_FILE, QUERY, SETUP
 from fournines.layers.ceph.topology import MIN_SIZE, REPLICAS, Topology
 
@@ -36,7 +37,6 @@ BLOCKED = "ceph.blocked"
 _BLOCKING = ("OSD_FULL", "POOL_FULL", "PG_AVAILABILITY")   # health checks under which clients' I/O hangs
 QUERY_TIMEOUT_S = 20.0   # ceph_query.py gives up sooner if there is no quorum
 LOCAL_TIMEOUT_S = 120.0   # for nodes other than monitors, which may be slow or have a disk that is failing
-HEALTH = Run(("ceph", "--connect-timeout=5", "--format=json", "health"), timeout_s=QUERY_TIMEOUT_S)
 
 
 @dataclass(frozen=True, slots=True)
@@ -244,7 +244,7 @@ def probes(ceph: Topology) -> tuple[Probe, ...]:
         disks_probe(ceph),
         Probe(CLUSTER, dict.fromkeys(ceph.monitors, query("cluster", timeout_s=QUERY_TIMEOUT_S)),
               replies.record(ClusterState), costly=True),
-        Probe(BLOCKED, dict.fromkeys(ceph.monitors, HEALTH), parse_blocked, costly=True),
+        Probe(BLOCKED, dict.fromkeys(ceph.monitors, reports.request("health")), parse_blocked, costly=True),
         Probe(STOP, dict.fromkeys(ceph.storage, query("ok-to-stop")), replies.record(Permission),
               costly=True),
     )

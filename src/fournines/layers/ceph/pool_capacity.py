@@ -6,13 +6,11 @@ from typing import Any
 
 from fournines.blueprint import replies
 from fournines.blueprint.capacity import PoolCapacity
-from fournines.blueprint.requests import Run
 from fournines.blueprint.snapshot import Probe, Snapshot, Unreadable
 from fournines.cluster.topology import Cluster
-from fournines.layers.ceph import health, room, topology
+from fournines.layers.ceph import reports, room, topology
 
 PROBE = "ceph.pool capacity"
-_DF = Run(("ceph", "--connect-timeout=5", "--format=json", "df", "detail"), timeout_s=health.QUERY_TIMEOUT_S)
 
 
 @replies.json_text("not the output of ceph df")
@@ -35,7 +33,8 @@ def probes(cluster: Cluster) -> tuple[Probe, ...]:
     """Nothing without Ceph, or with an external one."""
     if not cluster.has_own_ceph:
         return ()
-    return (Probe(PROBE, dict.fromkeys(topology.monitors(cluster), _DF), _parse, costly=True),)
+    requests = dict.fromkeys(topology.monitors(cluster), reports.request("pools"))
+    return (Probe(PROBE, requests, _parse, costly=True),)
 
 
 def read(cluster: Cluster, snapshot: Snapshot) -> tuple[PoolCapacity, ...] | None:

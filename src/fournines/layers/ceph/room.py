@@ -10,19 +10,13 @@ from typing import Any
 from fournines.blueprint import replies
 from fournines.blueprint.check import Check, Judgement
 from fournines.blueprint.predicate import Predicate
-from fournines.blueprint.requests import NODE_PYTHON, Run
 from fournines.blueprint.snapshot import Probe
+from fournines.layers.ceph import reports
 from fournines.layers.ceph.topology import REPLICAS
 
 USAGE = "ceph.usage"
 NEARFULL = 0.85   # Ceph's default. It stops backfilling at 0.90
 _KIB_PER_GIB = 1 << 20
-# The whole output for a large cluster is longer than a reply may be.
-_FILTER = ("import json, sys; keys = 'id type name children kb kb_used status reweight'.split(); "
-           "print(json.dumps({'nodes': [{key: item[key] for key in keys if key in item} "
-           "for item in json.load(sys.stdin)['nodes']]}, separators=(',', ':')))")
-_DF = ("sh", "-c", 'tree=$(ceph --connect-timeout=5 --rados-mon-op-timeout=10 osd df tree --format=json) && '
-                   f'printf %s "$tree" | {" ".join(NODE_PYTHON)} -c "$0"', _FILTER)
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,7 +45,7 @@ def parse_usage(tree: Any) -> Usage:
 
 def probe(monitors: tuple[str, ...]) -> Probe:
     """The probe for ``has_room``."""
-    return Probe(USAGE, dict.fromkeys(monitors, Run(_DF)), parse_usage, costly=True)
+    return Probe(USAGE, dict.fromkeys(monitors, reports.request("osds")), parse_usage, costly=True)
 
 
 def has_room(domains: Mapping[str, str], lost: str = "") -> Predicate:
