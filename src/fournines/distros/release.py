@@ -75,6 +75,8 @@ class Release:
     """What follows application_credential in the default of Keystone's ``[auth] methods``."""
     compute_variables: Names = ()
     """NAME=VALUE, for the environment of nova-compute."""
+    own_logs: Names = ()
+    """With ``environment``: the services that do not use oslo.log. Fournines leaves their logs alone."""
 
     @property
     def projects(self) -> Names:

@@ -28,7 +28,7 @@ _Table: TypeAlias = dict[str, Any]
 _FOLDER = files("fournines") / "layers" / "openstack" / "services"
 _TABLES = ("services", "packages", "wsgi", "paths", "settings", "renamed", "rootwrap")
 _LISTS = ("patches", "later_revisions", "cannot_return", "broken_checks", "further_auth_methods",
-          "compute_variables")
+          "compute_variables", "own_logs")
 _KEYS = frozenset(("series", "parts", *_TABLES, *_LISTS))
 
 MODULES: Names = tuple(name for line in (_FOLDER / "registered.txt").read_text(encoding="utf-8").splitlines()

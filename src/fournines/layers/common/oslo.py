@@ -23,6 +23,7 @@ ACTIVE_PASSIVE = "active-passive"
 # The oslo.messaging versions that added these options.
 _TRANSIENT_QUORUM_SINCE, _HOSTNAME_VERIFICATION_SINCE = (14, 7), (17, 3)
 _QUEUE_MANAGER_SINCE = (17, 3)   # older ones can give two workers one reply queue (bug 2110957)
+OWN_USER, DRILL_USER = "fournines", "drills"
 COMPUTE_USER, COMPUTE_AGENT_USER = "nova-compute", "ceilometer-compute"
 _AGENT_LOOKUPS = ("fetch_extra_metadata", "instance_discovery_method", "identity_name_discovery",
                   "tenant_name_discovery")

@@ -31,6 +31,9 @@ LUA_SCRIPTS = tuple(f"/usr/lib/fournines/{name}.lua"   # in the order of loading
 _PEERS = "controllers"
 _AMQP_HEADER, _AMQP_ANSWER = "414d515000000901", "^0100"   # "AMQP" 0 0 9 1; a method frame: Connection.Start
 _OLD_WORKERS_END_S = 300
+# That of ``option httplog`` without the query string, which has the tokens of consoles and signed URLs.
+_HTTP_LOG = ("%ci:%cp [%tr] %ft %b/%s %TR/%Tw/%Tc/%Tr/%Ta %ST %B %CC %CS %tsc %ac/%fc/%bc/%sc/%rc %sq/%bq "
+             '%hr %hs "%HM %HPO %HV"')
 
 Line = tuple[Scalar, ...]
 
@@ -193,7 +196,7 @@ def _fallback(listener: Listener) -> Iterator[Line]:
 def _relay(site: Site, listener: Listener) -> Iterator[Line]:
     """A frontend of its own, because the listener's may be full of the requests that wait for it."""
     yield from fair_shares.relay_lines(site, listener)
-    yield ("option", "httplog")
+    yield ("log-format", _HTTP_LOG)
     yield from _safe_retries(listener)
     yield from _fallback(listener)
     yield ("default_backend", listener.name)
@@ -224,7 +227,7 @@ def _members_running(site: Site, listener: Listener, node: Node) -> Iterator[Lin
 
 def _http(timers: Timers, listener: Listener) -> Iterator[Line]:
     yield ("timeout", "tunnel", _ms(timers, "haproxy.tunnel.server"))   # a websocket, such as a console
-    yield ("option", "httplog")
+    yield ("log-format", _HTTP_LOG)
     yield ("option", "forwardfor")
     yield from _abort_on_close(listener)
     yield _retry_on(listener)

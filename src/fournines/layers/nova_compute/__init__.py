@@ -12,7 +12,7 @@ from fournines.cluster.topology import COMPUTE, CONTROLLER, Cluster
 from fournines.cluster.wording import proposal
 from fournines.errors import ClusterFileError
 from fournines.findings import Finding, Severity
-from fournines.layers.common import backends, remote_nodes
+from fournines.layers.common import backends, remote_nodes, service_logs
 from fournines.layers.common.availability import HYPERVISORS, ModelService, Tier, Way
 from fournines.layers.common.layer import Layer, Site
 from fournines.layers.common.lifecycle import Below, Daemon, Lifecycle, Reset, Restore, Skip, Stop, Upgrade
@@ -93,11 +93,13 @@ def _services(site: Site, steps: tuple[Step, ...]) -> tuple[Service, ...]:
         Service(artifacts.LIBVIRT_UNIT, nodes, artifacts.libvirt_files(site),
                 Gate(health.LIBVIRT_ANSWERS, _READY_S)),
         Service(migration.UNIT, nodes, migration.SERVER_FILES, Gate(Fact(health.SSH), _READY_S)),
-        Service(artifacts.METADATA_UNIT, nodes, artifacts.METADATA_FILES,
+        Service(artifacts.METADATA_UNIT, nodes,
+                (*artifacts.METADATA_FILES, *service_logs.paths(site.cluster, "neutron")),
                 Gate(All((Fact(health.METADATA), health.metadata_agent_alive(site))), _REGISTERED_S),
                 notice="instances get no metadata while their compute's agent restarts"),
         Service(artifacts.NOVA_UNIT, nodes,
-                (*artifacts.NOVA_FILES, *(file.path for file in artifacts.nova_patches(site))),
+                (*artifacts.NOVA_FILES, *(file.path for file in artifacts.nova_patches(site)),
+                 *service_logs.paths(site.cluster, "nova")),
                 Gate(All((Fact(health.NOVA), up)), _REGISTERED_S), needs=before_nova,
                 notice="instances keep running, but actions on them wait while their nova-compute restarts"),
         *telemetry.services(site.cluster, nodes),

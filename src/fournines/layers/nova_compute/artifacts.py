@@ -13,7 +13,7 @@ from fournines.cluster.topology import Cluster, Node
 from fournines.distros import Patch
 from fournines.formats import environment, ini, systemd
 from fournines.formats.document import notice
-from fournines.layers.common import backends, oslo, remote_nodes, tls
+from fournines.layers.common import backends, oslo, remote_nodes, service_logs, tls
 from fournines.layers.common.layer import Site
 from fournines.layers.nova_compute import (
     broker,
@@ -44,7 +44,8 @@ _USAGE_AUDIT: oslo.Section = {"instance_usage_audit": True, "instance_usage_audi
 def files(site: Site, spec: ComputeSpec, node: Node) -> tuple[NodeFile, ...]:
     """Everything that the layer writes on one compute."""
     return (*_libvirt(site), *_nova(site, spec, node), *_metadata(site, node), *migration.files(site, node),
-            *encryption.files(site, node))
+            *encryption.files(site, node), *service_logs.files(site.cluster, "nova"),
+            *service_logs.files(site.cluster, "neutron"))
 
 
 def libvirt_files(site: Site) -> tuple[str, str]:
@@ -219,8 +220,9 @@ def unit_file(site: Site, path: str, description: str, after: str,
                  "After": " ".join(("network-online.target fournines-ovn-chassis.service", after,
                                     *stops_before)),
                  "Wants": f"network-online.target {after}", "StartLimitIntervalSec": 0},
-        "Service": {**service, **site.release.unit_settings_of(project), "Restart": "always", "RestartSec": 5,
-                    "LimitNOFILE": 65535},
+        "Service": service_logs.with_logging(site.cluster, project, {
+            **service, **site.release.unit_settings_of(project), "Restart": "always", "RestartSec": 5,
+            "LimitNOFILE": 65535}),
         "Install": {"WantedBy": "multi-user.target"},
     })
     return NodeFile(path, systemd.emit(document).encode())

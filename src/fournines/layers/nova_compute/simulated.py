@@ -21,7 +21,7 @@ from fournines.blueprint.unit_active import active
 from fournines.cluster.topology import Cluster, Node
 from fournines.findings import Finding, Severity
 from fournines.formats import systemd
-from fournines.layers.common import backends, oslo, service_registry
+from fournines.layers.common import backends, oslo, service_logs, service_registry
 from fournines.layers.common.layer import Site
 from fournines.layers.nova_compute import artifacts
 
@@ -98,8 +98,8 @@ def contribution(site: Site) -> Contribution:
     add = Step(_CHASSIS, On.FIRST, dict.fromkeys(members, adding), "Neutron binds a port only to a chassis",
                unless=have_chassis, until=Gate(have_chassis, 300.0),
                needs=(start_of("compute", artifacts.NOVA_UNIT),))
-    service = Service(UNIT, tuple(names_of), (artifacts.NOVA_FILES[0], _UNIT_FILE, _PROGRAM),
-                      Gate(Fact(PROBE), 120.0), needs=(_CHASSIS,))
+    paths = (artifacts.NOVA_FILES[0], _UNIT_FILE, _PROGRAM, *service_logs.paths(cluster, "nova"))
+    service = Service(UNIT, tuple(names_of), paths, Gate(Fact(PROBE), 120.0), needs=(_CHASSIS,))
     wait = Step("compute: wait for the simulated computes", On.FIRST, dict.fromkeys(site.controllers, ()),
                 "they all register at once, which takes minutes", unless=are_up,
                 until=Gate(are_up, _REGISTERED_S), needs=(restart_of("compute", UNIT),))

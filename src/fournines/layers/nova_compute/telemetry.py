@@ -13,7 +13,7 @@ from fournines.blueprint.steps import Gate, Service
 from fournines.blueprint.unit_active import active
 from fournines.cluster.topology import COMPUTE, Cluster, Node
 from fournines.formats import ini, systemd
-from fournines.layers.common import oslo
+from fournines.layers.common import oslo, service_logs
 from fournines.layers.common.layer import Site
 from fournines.layers.common.retired_units import retire
 from fournines.layers.nova_compute import artifacts, broker
@@ -49,12 +49,13 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     service = {"User": "ceilometer", "Group": "ceilometer", "ExecStart": systemd.command(command)}
     return (NodeFile(CONFIG, ini.emit(config).encode(), 0o640, "root", "ceilometer", secret=True),
             artifacts.unit_file(site, UNIT_FILE, "OpenStack Telemetry compute agent", artifacts.LIBVIRT_UNIT,
-                                service))
+                                service), *service_logs.files(site.cluster, "ceilometer"))
 
 
 def services(cluster: Cluster, nodes: tuple[str, ...]) -> tuple[Service, ...]:
     """The agent."""
-    return (Service(UNIT, nodes, (CONFIG, UNIT_FILE), Gate(Fact(_RUNS), _READY_S)),) * _is_desired(cluster)
+    paths = (CONFIG, UNIT_FILE, *service_logs.paths(cluster, "ceilometer"))
+    return (Service(UNIT, nodes, paths, Gate(Fact(_RUNS), _READY_S)),) * _is_desired(cluster)
 
 
 def after_change(site: Site, former: Sequence[Cluster]) -> Work:

@@ -105,7 +105,7 @@ def _files(site: Site, node: Node, services: Sequence[ApiService]) -> Iterator[N
     if not settings.is_active_passive(site.cluster):
         yield from agent_check.files(site, node)
     for service in services:
-        yield from service.files(site, node)
+        yield from service.running_files(site, node)
         yield from service.manage_files(site)
     for service in services:
         if service.client_certificate and site.cluster.tls.backends:

@@ -87,7 +87,7 @@ def steps(site: Site, record: str) -> tuple[Step, ...]:
 def probes(site: Site) -> tuple[Probe, ...]:
     """Whether the units are enabled at boot, and which files the services started with."""
     return (_left(site).asked(), *(
-        each.asked({node.name: service.files(site, node) for node in site.cluster.controllers})
+        each.asked({node.name: service.running_files(site, node) for node in site.cluster.controllers})
         for service, each in zip(chosen(site.cluster), _effective(site), strict=True)))
 
 

@@ -73,7 +73,7 @@ def before_start(cluster: Cluster) -> tuple[str, ...]:
 def _files_of(site: Site, service: ApiService, unit: str) -> tuple[str, ...]:
     """The service's files, without the unit files of its other units."""
     others = {units.path(each) for each in service.units if each != unit}
-    return tuple(item.path for item in service.files(site, site.cluster.controllers[0])
+    return tuple(item.path for item in service.running_files(site, site.cluster.controllers[0])
                  if item.path not in others)
 
 

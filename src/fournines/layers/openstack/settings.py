@@ -220,7 +220,7 @@ def own_database(site: Site, account: SqlAccount, node: Node, section: str = "da
 
 def quiet(requests: str, *others: str) -> str:
     """``default_log_levels``: the relevant part of oslo.log's default, with the named loggers silenced.
-    Health checks would fill the journal, and HAProxy already logs client requests."""
+    Health checks would fill the journal, and HAProxy and ``request_log.py`` log clients' requests."""
     return ("amqp=WARN,amqplib=WARN,oslo.messaging=INFO,sqlalchemy=WARN,stevedore=WARN,urllib3=WARN,"
             f"keystonemiddleware=WARN,keystoneauth=WARN,{'=WARN,'.join((requests, *others))}=WARN")
 

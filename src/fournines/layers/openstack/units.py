@@ -12,6 +12,7 @@ from collections.abc import Mapping, Sequence
 from fournines.blueprint.files import NodeFile
 from fournines.formats import systemd
 from fournines.formats.document import Scalar
+from fournines.layers.common import service_logs
 from fournines.layers.common.layer import Site
 from fournines.layers.openstack import drain, settings
 
@@ -49,7 +50,7 @@ def unit_file(site: Site, unit: str, user: str, description: str, command: Seque
     }
     document = systemd.document({
         "Unit": wants,
-        "Service": {
+        "Service": service_logs.with_logging(site.cluster, user, {
             "Type": "simple",
             "User": user,
             "Group": user,
@@ -64,7 +65,7 @@ def unit_file(site: Site, unit: str, user: str, description: str, command: Seque
             "LimitNOFILE": 65535,
             **(drain.settings(user, port) if balanced else {"TimeoutStopSec": 15}),
             **(further or {}),
-        },
+        }),
         **({} if is_active_passive else {"Install": {"WantedBy": "multi-user.target"}}),
     })
     return NodeFile(path(unit), systemd.emit(document).encode())
@@ -81,10 +82,11 @@ def companion_file(site: Site, unit: str, user: str, description: str, command: 
     document = systemd.document({
         "Unit": {"Description": f"{description} (written by Fournines)", "After": "network-online.target",
                  "Wants": "network-online.target", "StartLimitIntervalSec": 0},
-        "Service": {"User": user, "Group": user, "WorkingDirectory": "~",
-                    "ExecStart": systemd.command(command), **site.release.unit_settings_of(service or user),
-                    "Restart": "always", "RestartSec": site.timers.seconds("systemd.restart_delay"),
-                    "LimitNOFILE": 65535, "KillMode": "mixed", **(further or {})},
+        "Service": service_logs.with_logging(site.cluster, user, {
+            "User": user, "Group": user, "WorkingDirectory": "~",
+            "ExecStart": systemd.command(command), **site.release.unit_settings_of(service or user),
+            "Restart": "always", "RestartSec": site.timers.seconds("systemd.restart_delay"),
+            "LimitNOFILE": 65535, "KillMode": "mixed", **(further or {})}),
         "Install": {"WantedBy": "multi-user.target"},
     })
     return NodeFile(path(unit), systemd.emit(document).encode())

@@ -8,10 +8,11 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from fournines.cluster import sizes
+from fournines.cluster import rotation, sizes
 from fournines.cluster.topology import Cluster, Node
 from fournines.distros import Layout
 from fournines.formats import ini
+from fournines.layers.common import oslo, service_logs
 from fournines.layers.common.layer import Site
 from fournines.layers.openstack import settings
 
@@ -60,10 +61,19 @@ def command(path: str, layout: Layout | None = None) -> tuple[str, ...]:
     return ((layout or Layout()).uwsgi, "--ini", path)
 
 
+def _with_request_log(loading: Mapping[str, str]) -> dict[str, str]:
+    """on_node/openstack/request_log.py loads the application, and describes its options."""
+    options = {f"fournines-{name}" if name in ("module", "paste") else name: value
+               for name, value in loading.items()}
+    return {**options, "wsgi-file": service_logs.REQUEST_LOG,
+            "fournines-check-users": f"{oslo.DRILL_USER},{oslo.OWN_USER},{oslo.OWN_USER}{rotation.SUFFIX}"}
+
+
 def emit(site: Site, node: Node, application: Application) -> bytes:
     """uWSGI's settings file."""
     arguments = {"pyargv": application.arguments} if application.arguments else {}
     loading = {"wsgi-file": application.script} if application.script else site.release.wsgi[application.name]
+    logs_requests = service_logs.logs_requests(site.cluster, application.user)
     variables = [loading["env"]] if "env" in loading else []
     if not application.amqp_heartbeats:
         variables.append(_NO_HEARTBEATS)
@@ -76,7 +86,7 @@ def emit(site: Site, node: Node, application: Application) -> bytes:
         # The default of 4 s would cut a client that pauses in a request or a response.
         "socket-timeout": round(site.timers.seconds("haproxy.api.client")),
         "so-keepalive": True,
-        **loading,
+        **(_with_request_log(loading) if logs_requests else loading),
         **arguments,
         **({"env": variables} if variables else {}),
         "name": application.name,
@@ -93,7 +103,7 @@ def emit(site: Site, node: Node, application: Application) -> bytes:
         "buffer-size": 65535,       # tokens and catalogs in headers exceed the default 4096
         "listen": 100,
         "disable-logging": True,    # every HAProxy sends a health check each second
-        "log-5xx": True,
+        "log-5xx": not logs_requests,
         # Health checks that gave up while the application loaded would each log a traceback.
         "ignore-sigpipe": True,
         "ignore-write-errors": True,

@@ -15,6 +15,7 @@ from fournines.blueprint.predicate import All, Fact, Not, Predicate, Test
 from fournines.blueprint.requests import NODE_PYTHON, JsonValue, Run
 from fournines.cluster.rotation import Login, Stage
 from fournines.cluster.topology import Node
+from fournines.layers.common import oslo
 from fournines.layers.common.layer import Site
 from fournines.layers.openstack import settings
 from fournines.layers.openstack.service import AgentUser, ApiService, Domain
@@ -24,9 +25,9 @@ from fournines.layers.openstack.services.keystone import SERVICE as KEYSTONE
 SCRIPT = "/usr/lib/fournines/identity_records.py"
 FACTS = "api.records"
 ADMIN, ADMIN_PROJECT, ADMIN_SECRET = "admin", "admin", "api.admin"
-OWN_USER, OWN_SECRET = "fournines", "api.fournines"
+OWN_USER, OWN_SECRET = oslo.OWN_USER, "api.fournines"
 """The user with which Fournines reads and changes the cloud. It has the role admin in ``ADMIN_PROJECT``."""
-DRILL_USER, DRILL_PROJECT, DRILL_SECRET = "drills", "drills", "api.drills"
+DRILL_USER, DRILL_PROJECT, DRILL_SECRET = oslo.DRILL_USER, "drills", "api.drills"
 """The unprivileged user of drills, ``verify`` and synthetic checks."""
 INTERFACES = ("admin", "internal", "public")
 # With Keystone's [security_compliance], anyone could otherwise lock a service out by sending wrong passwords.
