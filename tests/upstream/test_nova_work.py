@@ -21,7 +21,7 @@ conductor = nova._conductor
 context = contexts.RequestContext("user", "project", is_admin=True)
 cell = next(each for each in objects.CellMappingList.get_all(context) if not each.is_cell0())
 objects.HostMapping(context, host="cmp1", cell_mapping=cell).create()
-flavor = objects.Flavor(context, name="f", flavorid="f", vcpus=1, memory_mb=64, root_gb=1)
+flavor = objects.Flavor(context, name="f", flavorid="f", vcpus=1, memory_mb=64, root_gb=1, extra_specs={})
 flavor.create()
 conductor._schedule_instances = lambda *_, **__: [[objects.Selection(
     service_host="cmp1", nodename="cmp1", limits=None, allocation_request=None)]]

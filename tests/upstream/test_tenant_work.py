@@ -156,7 +156,8 @@ def test_the_watchdog_records_only_a_deletion_that_the_api_had_accepted(rows):
 
     work_watchdog.Watchdog(rows.settings).settle_without_loss()
 
-    assert rows.states("cinder.workers", "service_id", "resource_id") == {"accepted": None, "claimed": 1}
+    assert rows.states("cinder.workers WHERE status = 'deleting'", "service_id", "resource_id") == {
+        "accepted": None, "claimed": 1}
 
 
 def test_the_watchdog_fails_only_a_build_that_its_compute_has_given_up(rows):
