@@ -68,7 +68,8 @@ def test_the_dashboard_reads_an_upload_only_after_a_login(plane: ControlPlane, w
 
 
 def test_the_queues_of_heats_engines_expire(plane: ControlPlane) -> None:
-    queues = on(plane.lab, "ctl1", "rabbitmqctl", "--silent", "list_queues", "name", "policy").splitlines()
+    listing = ("rabbitmqctl", "--silent", "list_queues", "--vhost", "services", "name", "policy")
+    queues = on(plane.lab, "ctl1", *listing).splitlines()
     assert {line.split()[-1] for line in queues if line.startswith("engine_worker.")} == {"fournines-heat"}
 
 
