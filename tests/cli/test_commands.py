@@ -20,7 +20,7 @@ COMMANDS = ["check", "schema", "render", "audit", "plan", "apply", "status", "ve
             "rotate fernet", "rotate passwords", "rotate corosync", "upgrade", "credentials",
             "lab", "lab check", "lab image", "lab up", "lab status", "lab down", "lab shell", "lab exec",
             "lab power", "lab freeze", "lab thaw", "lab link", "lab console", "lab forward", "drill",
-            "drill list", "drill run", "report"]
+            "drill list", "drill run", "report", "logs", "support-bundle", "debug"]
 
 
 def run(*argv: str | Path) -> int:

@@ -14,6 +14,8 @@ FUNCTIONS = {
     "fetch_wheels": "", "load": "file", "operate": "operation via ssh_config", "plan": "via ssh_config",
     "preview": "operation via ssh_config", "pull": "file hosts via ssh_config",
     "run_drill": "name confirm via ssh_config", "status": "via ssh_config", "verify": "wait_s via ssh_config",
+    "logs": "request resource text services nodes level since until limit via ssh_config",
+    "support_bundle": "path since nodes via ssh_config",
 }
 OPERATIONS = {
     "administrator": "rotate_admin_password", "backup.restoring": "restore", "backup.taking": "backup",
@@ -21,6 +23,7 @@ OPERATIONS = {
     "ceph": "replace_disk wipe_disk", "certificates": "replace_ca", "maintenance": "drain resume reboot",
     "members": "replace_nodes remove_nodes", "public_certificate": "install_public_certificate",
     "repair": "repair", "upgrade": "upgrade",
+    "debugging": "debug",
     "rotation": "rotate_passwords rotate_corosync_key rotate_fernet_keys renew_certificates",
 }
 ERRORS = ("FourninesError ClusterFileError SuiteFileError Unwritable Unparsable Refused PlanStale "
@@ -31,6 +34,9 @@ RESULTS = {
     "operations.checking.advisories:Advisories": "advisories",
     "operations.checking.wheel_cache:Filled": "cache wheels",
     "operations.credentials:Credentials": "environment clouds_yaml openrc",
+    "operations.logs.bundle:Bundle": "path incomplete",
+    "operations.logs.entries:Entry": "time node unit level message",
+    "operations.logs.entries:Logs": "entries truncated incomplete",
     "operations.record.pulling:Pulled": "files",
     "drills.analysis.result:Result": "verdict results",
     "engine.events:ApplyEnded": "outcome skipped_nodes",

@@ -19,17 +19,19 @@ if TYPE_CHECKING:
     from fournines.operations.credentials import admin_credentials
     from fournines.operations.drill.drilling import run_drill
     from fournines.operations.inspecting import plan, status, verify
+    from fournines.operations.logs.bundle import support_bundle
+    from fournines.operations.logs.searching import logs
     from fournines.operations.record.pulling import pull
     from fournines.operations.running import operate, preview
 
 __all__ = ["Opened", "Via", "admin_credentials", "advisories", "apply", "audit", "fetch_wheels", "load",
-           "operate", "plan", "preview", "pull", "run_drill", "status", "verify"]
+           "logs", "operate", "plan", "preview", "pull", "run_drill", "status", "support_bundle", "verify"]
 
 _MODULES = {"Opened": "context", "Via": "connection", "admin_credentials": "credentials", "apply": "applying",
             "audit": "auditing", "load": "context", "plan": "inspecting", "run_drill": "drill.drilling",
             "status": "inspecting", "verify": "inspecting", "operate": "running",
             "preview": "running", "pull": "record.pulling", "advisories": "checking.advisories",
-            "fetch_wheels": "checking.wheel_cache"}
+            "fetch_wheels": "checking.wheel_cache", "logs": "logs.searching", "support_bundle": "logs.bundle"}
 
 
 def __getattr__(name: str) -> object:

@@ -24,6 +24,7 @@ from fournines.cli import (
     init,
     lab,
     lab_faults,
+    logs,
     pull,
     recover,
     report,
@@ -42,6 +43,7 @@ for part in (init, check, audit, apply, pull, credentials, secret_import, status
     part.add_to(app)
 maintenance.add_to(app)
 repair.add_to(app)
+logs.add_to(app)
 app.add_typer(node.app, name="node")
 members.register()
 app.add_typer(ceph.app, name="ceph")

@@ -16,12 +16,13 @@ class Mask:
 
     def __init__(self, values: Iterable[str]) -> None:
         forms = {form for value in values if value for form in _forms(value)}
-        longest_first = sorted(forms, key=lambda form: (-len(form), form))
-        self._pattern = re.compile("|".join(map(re.escape, longest_first))) if forms else None
+        self._longest_first = sorted(forms, key=lambda form: (-len(form), form))
 
     def __call__(self, text: str) -> str:
         """The text without the secrets."""
-        return self._pattern.sub(MASK, text) if self._pattern else text
+        # One pattern of all forms would take minutes for a journal.
+        present = [form for form in self._longest_first if form in text]
+        return re.sub("|".join(map(re.escape, present)), MASK, text) if present else text
 
 
 def _forms(value: str) -> Iterator[str]:

@@ -1,0 +1,1 @@
+"""Search the nodes' journals, collect a support bundle, and turn debug logging on."""
