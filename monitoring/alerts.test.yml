@@ -73,6 +73,37 @@ tests:
               summary: "demo: ceph has no room for the replicas of a lost node"
               description: Delete data or add disks. Run fournines verify for the amounts.
 
+  - name: a compute dies in minute 1, and is evacuated in minute 5
+    interval: 1m
+    input_series:
+      - series: 'fournines_server_down{cluster="demo",node="cmp2",id="s1",name="web",project="p1",project_name="shop"}'
+        values: _ 1x3 stale
+      - series: 'fournines_node_reachable{cluster="demo",node="cmp2"}'
+        values: 1 0x14
+      - series: 'fournines_node_out_for_repair{cluster="demo",node="cmp2"}'
+        values: 0x4 1x10
+      - series: 'fournines_invariant_unknown{cluster="demo",invariant="synced",severity="error"}'
+        values: 1x15
+    alert_rule_test:
+      - alertname: FourninesServerDown
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {cluster: demo, node: cmp2, id: s1, name: web, project: p1, project_name: shop, severity: critical}
+            exp_annotations:
+              summary: "demo: server web of project shop is down"
+              description: >-
+                Its compute cmp2 is dead or out for repair. Run fournines node evacuate cmp2.
+                If that has left it there, fournines status has the reason.
+      - {alertname: FourninesServerDown, eval_time: 6m, exp_alerts: []}
+      - {alertname: FourninesNodeUnreachable, eval_time: 6m, exp_alerts: []}
+      - alertname: FourninesInvariantUnknown
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {cluster: demo, invariant: synced, severity: warning}
+            exp_annotations:
+              summary: "demo: cannot be evaluated: synced"
+              description: Every node answers, but a probe does not. Run fournines verify.
+
   - name: a controller is off from minute 1 to minute 10
     interval: 1m
     input_series:

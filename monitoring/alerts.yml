@@ -36,12 +36,22 @@ groups:
           description: The role has not failed over, or its holder does not answer. Run fournines status.
 
       - alert: FourninesNodeUnreachable
-        expr: fournines_node_reachable == 0
+        expr: fournines_node_reachable == 0 unless fournines_node_out_for_repair == 1
         for: 2m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.cluster }}: {{ $labels.node }} is unreachable"
           description: Run fournines status to see the reason and what else may fail.
+
+      - alert: FourninesServerDown
+        expr: fournines_server_down
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.cluster }}: server {{ $labels.name }} of project {{ $labels.project_name }} is down"
+          description: >-
+            Its compute {{ $labels.node }} is dead or out for repair. Run fournines node evacuate {{ $labels.node }}.
+            If that has left it there, fournines status has the reason.
 
       # A layer whose members are all healthy never had any tolerance, so it is left out.
       - alert: FourninesRedundancyLost
@@ -64,7 +74,8 @@ groups:
       - alert: FourninesInvariantUnknown
         expr: >-
           fournines_invariant_unknown{severity="error"} == 1
-          unless ignoring (invariant, severity, node) fournines_node_reachable == 0
+          unless ignoring (invariant, severity, node)
+          (fournines_node_reachable == 0 unless fournines_node_out_for_repair == 1)
         for: 5m
         labels: {severity: warning}
         annotations:

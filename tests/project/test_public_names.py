@@ -18,7 +18,8 @@ FUNCTIONS = {
 OPERATIONS = {
     "administrator": "rotate_admin_password", "backup.restoring": "restore", "backup.taking": "backup",
     "backup.archive": "read_archive", "backup.fetching": "fetch_backup",
-    "ceph": "replace_disk wipe_disk", "certificates": "replace_ca", "maintenance": "drain resume reboot",
+    "ceph": "replace_disk wipe_disk", "certificates": "replace_ca",
+    "maintenance": "drain evacuate resume reboot",
     "members": "replace_nodes remove_nodes", "public_certificate": "install_public_certificate",
     "repair": "repair", "upgrade": "upgrade",
     "rotation": "rotate_passwords rotate_corosync_key rotate_fernet_keys renew_certificates",
@@ -38,9 +39,8 @@ RESULTS = {
     "engine.plan:Plan": "actions blocking disruptive skipped",
     "engine.plan:Preview": "stages destroys",
     "engine.status:SingletonStatus": "name holders",
-    "engine.status:Status": "serves singletons members",
     "engine.verify:Checked": "finding",
-    "engine.status:Status": "serves singletons members capacity",
+    "engine.status:Status": "serves singletons members capacity out_for_repair down_servers",
     "blueprint.capacity:Capacity": "zones pools floating_ips",
 }
 

@@ -13,7 +13,7 @@ Something may break while the steps run, so an apply ends by checking every inva
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import nullcontext
 from enum import StrEnum
 
@@ -65,7 +65,8 @@ class ActionOutcome(StrEnum):
 async def apply(plan: Plan, blueprint: Blueprint, nodes: Mapping[str, Node], tell: Tell, mask: Mask, *,
                 stop: asyncio.Event | None = None, resumes: str = "",
                 comes_late_s: float = COMES_LATE_S, always_wait: bool = False, without: Sequence[str] = (),
-                paced: bool = False, work_timeout_s: float | None = None) -> ApplyEnded:
+                paced: bool = False, work_timeout_s: float | None = None,
+                in_repair: Collection[str] = ()) -> ApplyEnded:
     """Run the plan, and pass each event to ``tell`` with secrets masked. Raises ``Refused`` if it is blocked.
 
     Once ``stop`` is set, requests in flight finish and no new one starts. Cancelling does not wait: the
@@ -75,11 +76,12 @@ async def apply(plan: Plan, blueprint: Blueprint, nodes: Mapping[str, Node], tel
     After the last action, the invariants get up to ``comes_late_s`` seconds to hold, and longer while data
     move. After an empty plan they are checked once, unless ``always_wait``. ``without`` and ``paced`` are as
     for ``check``. With ``work_timeout_s``, a daemon is stopped after that long even if its jobs still run.
+    Skipping a compute of ``in_repair`` does not make the outcome ``partial``.
     """
     if plan.blocking:
         raise Refused("\n".join(finding.summary for finding in plan.blocking), hint=plan.blocking[0].remedy)
     run = _Run(plan, blueprint, nodes, lambda event: tell(masked(event, mask)), stop or asyncio.Event(),
-               work_timeout_s)
+               work_timeout_s, in_repair)
     return await run.execute(resumes, comes_late_s if plan.actions or always_wait else 0.0, without, paced)
 
 
@@ -87,7 +89,7 @@ class _Run:
     """One running apply."""
 
     def __init__(self, plan: Plan, blueprint: Blueprint, nodes: Mapping[str, Node], tell: Tell,
-                 stop: asyncio.Event, work_timeout_s: float | None) -> None:
+                 stop: asyncio.Event, work_timeout_s: float | None, in_repair: Collection[str]) -> None:
         self._plan, self._blueprint, self._nodes, self._tell, self._stop = plan, blueprint, nodes, tell, stop
         self._acting = Acting(blueprint, nodes, tell, stop, work_timeout_s)
         self._steps = {step.name: step for step in blueprint.steps}
@@ -95,6 +97,7 @@ class _Run:
         self._outcomes: dict[tuple[str, str], ActionOutcome] = {}
         self._failed_steps: set[str] = set()
         self._skipped_nodes: set[str] = set()
+        self._in_repair = frozenset(in_repair)
         self._ended = {step.name: asyncio.Event() for step in plan.steps}
         self._exclusive = asyncio.Lock()
         self._compute_slots = asyncio.Semaphore(MAX_BATCH)
@@ -119,7 +122,8 @@ class _Run:
             elif unmet := await self._unmet_invariants(comes_late_s, without, paced):
                 outcome = ActionOutcome.NOT_HEALTHY
             else:
-                outcome = ActionOutcome.PARTIAL if self._skipped_nodes else ActionOutcome.DONE
+                is_partial = bool(self._skipped_nodes - self._in_repair)
+                outcome = ActionOutcome.PARTIAL if is_partial else ActionOutcome.DONE
         except Interrupted:   # during the final check
             pass
         finally:

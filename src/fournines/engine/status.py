@@ -7,9 +7,11 @@ from dataclasses import asdict, dataclass, field
 from datetime import UTC, datetime
 from enum import StrEnum
 
+from fournines.blueprint import out_for_repair
 from fournines.blueprint.capacity import Capacity
 from fournines.blueprint.contribution import Members, SelfTest, Singleton, StorageReport, StuckResource
 from fournines.blueprint.drained import drained_nodes
+from fournines.blueprint.out_for_repair import DownServer
 from fournines.blueprint.predicate import holders
 from fournines.blueprint.reasons import merged
 from fournines.blueprint.snapshot import Snapshot
@@ -124,6 +126,10 @@ class Status:
     """Tenants' resources that have been in a transitional state for too long: the oldest of each kind."""
     capacity: Capacity = field(default_factory=Capacity)
     """How full the cloud is. It has no effect on ``state``."""
+    out_for_repair: tuple[str, ...] = ()
+    """The computes that were evacuated, and have not been resumed."""
+    down_servers: tuple[DownServer, ...] | None = ()
+    """The servers that are down with their compute. None if a compute is missing and no database answers."""
 
     @property
     def state(self) -> State:
@@ -165,7 +171,8 @@ def status(cluster: Cluster, blueprint: Blueprint, snapshot: Snapshot) -> Status
                   tuple(_self_test(item, snapshot) for item in blueprint.self_tests), drained_nodes(snapshot),
                   _services(checked), _unmet(checked, required=True), _unmet(checked, required=False),
                   tuple(filter(None, (read(snapshot) for read in blueprint.storage))),
-                  stuck=tuple(resource for read in blueprint.stuck for resource in read(snapshot)))
+                  stuck=tuple(resource for read in blueprint.stuck for resource in read(snapshot)),
+                  out_for_repair=tuple(out_for_repair.newest(snapshot).computes))
 
 
 def _worst_first(checked: Iterable[Checked]) -> list[Checked]:

@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Sequence, Set
 from dataclasses import dataclass, replace
 
+from fournines.blueprint import out_for_repair
 from fournines.blueprint.contribution import Invariant
 from fournines.blueprint.drained import drained_nodes
 from fournines.blueprint.node_names import name_list
 from fournines.blueprint.predicate import Evaluation
 from fournines.blueprint.reasons import overall
-from fournines.blueprint.snapshot import Snapshot
+from fournines.blueprint.snapshot import Skipped, Snapshot
 from fournines.engine.compile import Blueprint
 from fournines.engine.observe import consulted
 from fournines.findings import Finding, Severity
@@ -32,11 +33,16 @@ class Checked:
     evaluation: Evaluation
     gone: tuple[str, ...] = ()
     """If the result is unknown: the unreachable nodes that the invariant depends on."""
+    dead_computes: tuple[str, ...] = ()
+    """The unreachable computes, if they are the only reason why it does not hold."""
 
     @property
     def remedy(self) -> str:
         """What to do. The invariant's own remedy may restart healthy services, so it is not offered while the
         only known problem is an unreachable node."""
+        if self.dead_computes:
+            return (f"bring back {name_list(self.dead_computes)}, or recover the servers there with "
+                    f"fournines node evacuate {self.dead_computes[0]}")
         if self.gone:
             return f"bring back {name_list(self.gone)}, then verify again"
         return self.invariant.remedy
@@ -62,9 +68,28 @@ def verify_one(invariant: Invariant, snapshot: Snapshot) -> Checked:
     return Checked(invariant, evaluation, tuple(node for node in snapshot.gone if node in about))
 
 
-def verify(blueprint: Blueprint, snapshot: Snapshot) -> tuple[Checked, ...]:
-    """Every invariant, in the order of the layers."""
-    return tuple(verify_one(item, snapshot) for item in blueprint.invariants)
+def verify(blueprint: Blueprint, snapshot: Snapshot, without: Set[str] = frozenset()) -> tuple[Checked, ...]:
+    """Every invariant, in the order of the layers. The nodes in ``without`` and the computes that are out for
+    repair are left out, and so are the invariants that cannot do without them."""
+    left_out = blueprint.computes.intersection(out_for_repair.newest(snapshot).computes).union(without)
+    dead = blueprint.computes.intersection(snapshot.gone) - left_out
+    if left_out:
+        snapshot = replace(snapshot, gone={**snapshot.gone, **dict.fromkeys(left_out, Skipped("skipped"))})
+    results = (verify_one(item, snapshot) for item in blueprint.invariants)
+    return tuple(_blaming(item, dead) for item in results if not _unknown_without(item, left_out))
+
+
+def _unknown_without(item: Checked, without: Set[str]) -> bool:
+    """Whether the invariant is unknown because it reads a skipped node, and no other that is unreachable."""
+    return (item.evaluation.truth is None and set(item.gone) <= without
+            and any(node in without for node, _, _ in item.evaluation.consulted))
+
+
+def _blaming(item: Checked, dead: Set[str]) -> Checked:
+    if item.evaluation.truth or not dead:
+        return item
+    about = {reason.node for reason in item.evaluation.reasons}
+    return replace(item, dead_computes=tuple(sorted(about))) if about <= dead else item
 
 
 def missing(checked: Sequence[Checked]) -> tuple[str, ...]:

@@ -5,13 +5,12 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Mapping, Set
 from contextlib import suppress
-from dataclasses import replace
 from functools import partial
 
 from fournines.blueprint import drained
 from fournines.blueprint.predicate import Evaluation
 from fournines.blueprint.reasons import overall
-from fournines.blueprint.snapshot import Skipped, Snapshot
+from fournines.blueprint.snapshot import Snapshot
 from fournines.blueprint.steps import Meter
 from fournines.engine.compile import Blueprint
 from fournines.engine.observe import consulted, observe_twice
@@ -42,7 +41,7 @@ async def check(blueprint: Blueprint, nodes: Mapping[str, Node], within_s: float
     checked: tuple[Checked, ...] | None = None
     unhealthy: Snapshot | None = None
     probed = {name: node for name, node in nodes.items() if name not in without}
-    evaluate = partial(verify_without, blueprint, without=without)
+    evaluate = partial(verify, blueprint, without=without)
 
     async def poll() -> Evaluation:
         nonlocal checked, unhealthy
@@ -77,16 +76,3 @@ async def check(blueprint: Blueprint, nodes: Mapping[str, Node], within_s: float
     if checked is None or (unhealthy is None and missing(checked)):
         return evaluate(await observe_for(evaluate, probed, blueprint.probes, paced=paced))
     return checked
-
-
-def verify_without(blueprint: Blueprint, snapshot: Snapshot, without: Set[str]) -> tuple[Checked, ...]:
-    """Judge the invariants as if these nodes were skipped."""
-    skipped = dict.fromkeys(without, Skipped("skipped"))
-    results = verify(blueprint, replace(snapshot, gone={**snapshot.gone, **skipped}))
-    return tuple(item for item in results if not _unknown_without(item, without))
-
-
-def _unknown_without(item: Checked, without: Set[str]) -> bool:
-    """Whether the invariant is unknown because it reads a skipped node, and no other that is unreachable."""
-    return (item.evaluation.truth is None and set(item.gone) <= without
-            and any(node in without for node, _, _ in item.evaluation.consulted))

@@ -29,6 +29,7 @@ from fournines.operations.planning import check_hosts, plan_with_diffs
 from fournines.operations.record import applied
 from fournines.operations.record.changes import announce, pending
 from fournines.operations.record.precondition import locked, refuse_outdated_store
+from fournines.operations.record.repairs import read_repairs
 from fournines.operations.rotate.fernet_state import note_keys
 from fournines.operations.rotate.spare_heat_keys import refuse_half_rotated
 from fournines.transport.node import Node
@@ -107,11 +108,12 @@ async def apply_connected(opened: Opened, store: SecretStore, nodes: Mapping[str
             return await run_plan(plan, blueprint, nodes, tell, store.mask, stop=stopping, resumes=resumes,
                                   comes_late_s=_JOINED_S if members.joining else COMES_LATE_S,
                                   paced=location.is_paced(opened.cluster),
-                                  work_timeout_s=opened.work_timeout_s)
+                                  work_timeout_s=opened.work_timeout_s, in_repair=repairs.computes)
 
     if not opened.repairing:   # the rotation needs every controller, so a lost one must be replaced first
         refuse_half_rotated(store)
     changes = await pending(opened, store, nodes)
+    repairs = await read_repairs(opened.cluster, nodes)
     blueprint = compiled(opened)
     files = applied.Files.of(opened, store)
     for note in store.notes:

@@ -102,7 +102,7 @@ def health(opened: Opened, *, wait_s: float = 0.0, via: Via = Via.AUTO, ssh_conf
     from fournines.engine.observe_for import observe_for
     from fournines.engine.verify import verify as evaluate
     from fournines.engine.wait_healthy import check
-    from fournines.operations import capacity
+    from fournines.operations import capacity, down_servers
     from fournines.operations.record import releases
 
     location = opened.locate(via, ssh_config)
@@ -120,7 +120,8 @@ def health(opened: Opened, *, wait_s: float = 0.0, via: Via = Via.AUTO, ssh_conf
 
             probes = (*blueprint.probes, releases.probe(cluster), *capacity.probes(cluster))
             snapshot = await observe_for(judge, nodes, probes, paced=paced)
-            return judge(snapshot), evaluate(blueprint, snapshot)
+            found = await down_servers.added(judge(snapshot), cluster, snapshot, nodes)
+            return found, evaluate(blueprint, snapshot)
 
     return asyncio.run(run())
 

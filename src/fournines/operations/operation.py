@@ -12,8 +12,9 @@ from typing import TYPE_CHECKING, Concatenate, ParamSpec, TypeAlias, TypeVar, ca
 from fournines import layers
 from fournines.blueprint.node_names import name_list
 from fournines.blueprint.operation import Work
+from fournines.blueprint.out_for_repair import Record
 from fournines.engine import os_release
-from fournines.engine.compile import Blueprint
+from fournines.engine.compile import Blueprint, compute_only
 from fournines.engine.observe import Asked, observe_twice
 from fournines.engine.verify import missing
 from fournines.engine.wait_healthy import check
@@ -23,6 +24,7 @@ from fournines.layers.common.lifecycle import Lifecycle, Skip
 from fournines.operations.connection import Location
 from fournines.operations.context import Notify, Opened, ignore
 from fournines.operations.location.ssh import OverSsh
+from fournines.operations.record.repairs import read_repairs
 
 if TYPE_CHECKING:
     from fournines.blueprint.contribution import Invariant
@@ -59,6 +61,8 @@ class Context:
     """Those of them that have failed in this run, each with the cause."""
     confirmed_steps: frozenset[str] | None = None
     """The names of the steps in the preview that the operator confirmed. None if there was no preview."""
+    repairs: Record = field(default_factory=Record)
+    """The computes that were out for repair when the operation began."""
 
     @cached_property
     def store(self) -> SecretStore:
@@ -134,14 +138,23 @@ class Context:
         pairs = [(node, probe.name) for probe in probes for node in probe.requests] if only is None else only
         return await observe_twice(self.nodes, probes, pairs)
 
+    async def skip_computes_in_repair(self) -> None:
+        """Read ``repairs``, and go on without those of its nodes that are only computes."""
+        self.repairs = await read_repairs(self.opened.cluster, self.nodes)
+        self.skipped = tuple(sorted(compute_only(self.opened.cluster).intersection(self.repairs.computes)))
+
     async def skip_lost_computes(self, afterwards: str) -> None:
         """Go on without the compute-only nodes that do not answer. ``afterwards`` says how they catch up."""
         computes = sorted(self.blueprint.computes)
-        snapshot = await self.observe([os_release.probe(computes)])
-        self.skipped = tuple(name for name in computes if name in snapshot.gone)
-        if self.skipped:
-            self.result["skipped_nodes"] = list(self.skipped)
-            self.notice(f"unreachable, and skipped: {name_list(self.skipped)}. {afterwards}")
+        in_repair = [name for name in computes if name in self.repairs.computes]
+        others = [name for name in computes if name not in in_repair]
+        snapshot = await self.observe([os_release.probe(others)])
+        lost = [name for name in others if name in snapshot.gone]
+        self.skipped = tuple(sorted((*lost, *in_repair)))
+        for why, names in (("unreachable", lost), ("out for repair", in_repair)):
+            if names:
+                self.result["skipped_nodes"] = list(self.skipped)
+                self.notice(f"{why}, and skipped: {name_list(names)}. {afterwards}")
 
     async def require_healthy(self) -> None:
         """Raise ``Refused`` unless every required invariant holds, leaving out the skipped nodes."""

@@ -100,6 +100,7 @@ async def _stages(context: Context, operation: Operation, *, announce: bool = Fa
         refuse_shared_store(context.opened)
     if operation.repairs:
         context.opened = replace(context.opened, repairing=True)
+    await context.skip_computes_in_repair()
     stages = await operation.stages(context)
     if any(isinstance(stage, Apply) for stage in stages):   # its apply must not be refused halfway
         changes = await pending(context.opened, context.store, context.nodes)
@@ -202,7 +203,7 @@ class _Run:
                     outcome = result
                     break
             else:
-                partial = partial or bool(context.skipped)
+                partial = partial or any(name not in context.repairs.computes for name in context.skipped)
                 outcome, title = ActionOutcome.PARTIAL if partial else ActionOutcome.DONE, ""
         except Interrupted:
             pass

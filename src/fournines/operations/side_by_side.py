@@ -15,8 +15,7 @@ from fournines.engine.compile import Blueprint
 from fournines.engine.events import ActionFailed, Event
 from fournines.engine.observe import observe_twice
 from fournines.engine.plan import Plan
-from fournines.engine.verify import missing
-from fournines.engine.wait_healthy import verify_without
+from fournines.engine.verify import missing, verify
 from fournines.errors import Refused
 from fournines.operations import staging
 from fournines.operations.operation import Context, SideBySide, Steps
@@ -103,7 +102,7 @@ async def excused(context: Context, outcome: ActionOutcome, blueprint: Blueprint
 
     def unmet(included: Sequence[str]) -> tuple[str, ...]:
         without = {*context.skipped, *computes}.difference(included)
-        return missing(verify_without(blueprint, snapshot, without))
+        return missing(verify(blueprint, snapshot, without))
 
     # Some invariants need a compute, so each suspect is judged beside one that is healthy.
     healthy = next((name for name in computes if not unmet([name])), None)

@@ -90,7 +90,7 @@ async def run_steps(context: Context, stage: Steps, on_plan: Callable[[Plan], No
     ended = await apply(plan, blueprint, context.nodes, on_event, context.mask, stop=context.stop,
                         comes_late_s=stage.healthy_within_s or 0.0, always_wait=True,
                         without=(*stage.without, *context.skipped), paced=context.paced,
-                        work_timeout_s=context.opened.work_timeout_s)
+                        work_timeout_s=context.opened.work_timeout_s, in_repair=context.repairs.computes)
     if ended.outcome == ActionOutcome.INTERRUPTED and work.undo:
         undo = Work(work.undo, work.probes)
         blueprint = replace(blueprint_of(context, stage, undo), invariants=())

@@ -1,5 +1,6 @@
-"""Drain, resume and reboot nodes."""
+"""Drain, evacuate, resume and reboot nodes."""
 
+from fournines.operations.nodes.evacuation import evacuate
 from fournines.operations.nodes.maintenance import drain, reboot, resume
 
-__all__ = ["drain", "reboot", "resume"]
+__all__ = ["drain", "evacuate", "reboot", "resume"]

@@ -1,4 +1,4 @@
-"""The commands for planned maintenance: node drain, node resume and reboot."""
+"""The commands for maintenance: node drain, node evacuate, node resume and reboot."""
 
 from __future__ import annotations
 
@@ -30,6 +30,7 @@ NodeName = Annotated[str, typer.Argument(metavar="NODE", help="The node, as name
 def add_to(app: typer.Typer) -> None:
     """Register the commands."""
     node_group.app.command()(drain)
+    node_group.app.command()(evacuate)
     node_group.app.command()(resume)
     app.command()(reboot)
 
@@ -52,10 +53,34 @@ def drain(node: NodeName, file: MaybeFile = None, dry_run: DryRun = False, as_js
                          as_json=as_json, via=via, ssh_config=ssh_config, verbose=verbose, yes=yes)
 
 
+def evacuate(node: NodeName, file: MaybeFile = None,
+             is_off: Annotated[bool, typer.Option("--is-off", help=(
+                 "State that the compute has no power, and gets none until the command ends. Needed where "
+                 "Ceph's blocklist cannot keep it from all its disks."))] = False,
+             dry_run: DryRun = False, yes: Yes = False, as_json: JsonOperation = False,
+             via: ViaOption = Via.AUTO, ssh_config: SshConfig = None, verbose: Verbose = False) -> int:
+    """Restart the servers of a dead compute on the others, and take it out for repair.
+
+    Shows the plan and asks for confirmation. It first makes sure that the compute cannot write to its disks.
+    Stopped servers stay stopped. Servers that fit nowhere or have local disks are left there, and are listed
+    with the reason. Other commands go on without the compute until `fournines node resume`.
+
+    Examples: `fournines node evacuate cmp2` · `fournines node evacuate cmp2 cluster.yaml --dry-run` ·
+    `fournines node evacuate cmp2 --is-off --yes`
+    """
+    from fournines.cli.operations.run import run_operation
+    from fournines.operations.nodes import evacuation
+
+    return run_operation(open_cluster(file), evacuation.evacuate(node, is_off=is_off), dry_run=dry_run,
+                         as_json=as_json, via=via, ssh_config=ssh_config, verbose=verbose, yes=yes)
+
+
 def resume(node: NodeName, file: MaybeFile = None, dry_run: DryRun = False, as_json: JsonOperation = False,
            via: ViaOption = Via.AUTO, ssh_config: SshConfig = None, verbose: Verbose = False,
            yes: Yes = False) -> int:
-    """Put a drained node back into service, and wait until every invariant holds. Nothing moves back.
+    """Put a drained or evacuated node back into service, and wait until every invariant holds.
+
+    Nothing moves back. An evacuated compute starts the servers that were left on it.
 
     Example: `fournines node resume ctl1`
     """

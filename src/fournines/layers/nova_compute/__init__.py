@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from fournines.blueprint import out_for_repair
 from fournines.blueprint.contribution import Contribution, Exchange, RbdClient, SecretKind, SecretNeed
 from fournines.blueprint.hardware import Hardware
 from fournines.blueprint.preconditions import precondition
@@ -116,7 +117,7 @@ def _contribute(site: Site) -> Contribution:
              *remote_nodes.before_nova(site.cluster, joining))
     packages = sorted((*site.distribution.packages.hypervisor, *site.release.packages["compute"]))
     consoles, keys = plain_consoles.contribution(site, nodes), ceph_keys.contribution(site, nodes)
-    return Contribution(
+    own = Contribution(
         packages=dict.fromkeys(nodes, (*packages, *spec.console_packages(site.distro),
                                        *telemetry.packages(site.cluster),
                                        *backends.volume_packages(site.cluster))),
@@ -131,7 +132,8 @@ def _contribute(site: Site) -> Contribution:
         invariants=(*health.invariants(site, nodes), *telemetry.invariants(site.cluster, nodes),
                     *host_preparation.invariants(site.cluster), spare_capacity.invariant(site.cluster),
                     *consoles.invariants),
-        members=(health.members(site, nodes),)).plus(simulated.contribution(site))
+        members=(health.members(site, nodes),))
+    return own.plus(simulated.contribution(site)).plus(out_for_repair.contribution(site.controllers))
 
 
 def _availability(cluster: Cluster, below: Below) -> list[ModelService]:

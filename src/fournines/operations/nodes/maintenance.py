@@ -23,6 +23,7 @@ from fournines.errors import Refused
 from fournines.layers.common.lifecycle import Drain, Resume
 from fournines.layers.host import maintenance as host
 from fournines.operations.nodes.batches import Batch, Limits, batches_of, together
+from fournines.operations.nodes.repaired_compute import return_stages
 from fournines.operations.operation import Context, Operation, Stage, Steps
 
 BOOT_WITHIN_S = 900.0
@@ -31,6 +32,7 @@ BOOT_WITHIN_S = 900.0
 def drain(node: str) -> Operation:
     """Move every role and all work off the node. Refused unless the cluster could then lose it."""
     async def stages(context: Context) -> list[Stage]:
+        _refuse_in_repair(context, (node,))
         await _require_reachable(context, node)
         return drain_stages(context, Batch((node,)))
 
@@ -38,12 +40,14 @@ def drain(node: str) -> Operation:
 
 
 def resume(node: str) -> Operation:
-    """Undo a drain, and wait until the cluster is healthy. Nothing moves back.
+    """Undo a drain or an evacuation, and wait until the cluster is healthy. Nothing moves back.
 
     It does not depend on the node's mark, which a node that was reinstalled meanwhile has lost.
     """
     async def stages(context: Context) -> list[Stage]:
         await _require_reachable(context, node)
+        if node in context.repairs.computes:
+            return await return_stages(context, node, resume_stages(context, Batch((node,)), None))
         return resume_stages(context, Batch((node,)))
 
     return Operation(f"resume {node}", stages)
@@ -61,7 +65,11 @@ def reboot(nodes: Sequence[str] = (), *, within_s: float = BOOT_WITHIN_S, max_ba
     async def stages(context: Context) -> list[Stage]:
         cluster = context.opened.cluster
         _require_known(cluster, nodes)
+        _refuse_in_repair(context, nodes)
         names = [each.name for each in cluster.nodes if not nodes or each.name in nodes]
+        if in_repair := [name for name in names if name in context.skipped]:
+            context.notice(f"out for repair, and left out: {name_list(in_repair)}")
+            names = [name for name in names if name not in in_repair]
         continues = bool(context.remembered)
         now, marked = await _boot_ids(context, names), await drained(context)
         if not continues:
@@ -91,7 +99,8 @@ def reboot(nodes: Sequence[str] = (), *, within_s: float = BOOT_WITHIN_S, max_ba
 
 async def drained(context: Context) -> tuple[str, ...]:
     """The reachable nodes that are drained, even if only partly."""
-    return tuple(mark.drained_nodes(await context.observe((mark.probe(context.nodes),))))
+    asked = mark.probe(name for name in context.nodes if name not in context.repairs.computes)
+    return tuple(mark.drained_nodes(await context.observe((asked,))))
 
 
 def drain_stages(context: Context, batch: Batch) -> list[Stage]:
@@ -187,9 +196,16 @@ def _require_known(cluster: Cluster, nodes: Collection[str]) -> None:
                       hint="write host: {} under layers, then: fournines apply")
 
 
+def _refuse_in_repair(context: Context, nodes: Collection[str]) -> None:
+    for node in nodes:
+        if node in context.repairs.computes:
+            raise Refused(f"{node} is out for repair", hint=f"once it is on: fournines node resume {node}")
+
+
 async def _require_reachable(context: Context, node: str) -> None:
     _require_known(context.opened.cluster, (node,))
     snapshot = await context.observe((mark.probe((node,)),))
     if node in snapshot.gone:
-        raise Refused(f"{node} is {snapshot.gone[node]}",
-                      hint="bring it back first; the drained state is kept on the node itself")
+        hint = ("power it on first, and wait until it has booted" if node in context.repairs.computes
+                else "bring it back first; the drained state is kept on the node itself")
+        raise Refused(f"{node} is {snapshot.gone[node]}", hint=hint)

@@ -11,6 +11,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from functools import partial
 
+from fournines.blueprint import out_for_repair
 from fournines.blueprint.node_names import name_list
 from fournines.blueprint.operation import Work
 from fournines.blueprint.predicate import Fact
@@ -136,7 +137,8 @@ def _stages(context: Context, found: Survey, after: Roster, departure: Departure
             *between: Stage) -> list[Stage]:
     stages: list[Stage] = []
     if departure.names:
-        work = departing(context, departure).then(_record(found, after))
+        work = departing(context, departure).then(_end_repairs(context, departure))
+        work = work.then(_record(found, after))
         lost = () if departure.returns else (f"the membership of {name_list(departure.names)}: only a "
                                              "reinstalled node can join again",)
         stages.append(Steps(f"forget {name_list(departure.names)}", work + Work(destroys=lost)))
@@ -147,6 +149,24 @@ def _stages(context: Context, found: Survey, after: Roster, departure: Departure
     if not then.findings:
         stages.append(Apply(opened=replace(context.opened, joining=then.joining)))
     return stages
+
+
+def _end_repairs(context: Context, departure: Departure) -> Work:
+    """A replaced compute stays out for repair until it is resumed. A removed one stays in Ceph's blocklist,
+    because it may still run copies of the evacuated servers."""
+    names = [name for name in departure.names if name in context.repairs.computes]
+    if not names:
+        return Work()
+    if departure.returns:
+        for name in names:
+            context.notice(f"{name} is out for repair. Afterwards, run fournines node resume {name}")
+        return Work()
+    for name in names:
+        for address in context.repairs.computes[name].blocklisted:
+            context.notice(f"once {name} is wiped, run on a controller: ceph osd blocklist rm {address}")
+    controllers = departure.split(departure.before.controllers).staying
+    return out_for_repair.written(context.repairs.excluding(*names), controllers,
+                                  f"end the repair of {name_list(names)}", "it leaves the cluster")
 
 
 def _record(found: Survey, after: Roster) -> Work:

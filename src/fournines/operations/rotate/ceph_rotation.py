@@ -115,7 +115,7 @@ async def _client_stages(ceph: Topology, chosen: Sequence[User], context: Contex
 
 async def _instance_stages(ceph: Topology, chosen: Sequence[User], lost: str,
                            context: Context) -> Sequence[Stage]:
-    if unknown := [node for node in context.skipped if node != lost]:
+    if unknown := [node for node in context.skipped if node != lost and node not in context.repairs.computes]:
         raise Refused(f"instances on {name_list(unknown)} may be running, and would lose their disks",
                       hint="bring those computes back, or remove them from the cluster")
     detour = Detour(ceph, chosen, context.remembered)

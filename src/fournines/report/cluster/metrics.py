@@ -70,6 +70,11 @@ class Metrics(Collector):
                 "the oldest of each kind are listed.", ("kind", "id", "project", "host", "status"),
                 (((resource.kind, resource.id, resource.project, resource.host, resource.status),
                   resource.for_s) for resource in poll.status.stuck))
+            yield self._gauge(
+                "server_down", "1 for each server that should run, and whose compute is dead or out for "
+                "repair.", ("node", "id", "name", "project", "project_name"),
+                (((server.node, server.id, server.name, server.project, server.project_name), 1)
+                 for server in poll.status.down_servers or ()))
 
     def _invariants(self, checked: Sequence[Checked]) -> Iterator[Metric]:
         truths = [((item.invariant.name, item.invariant.severity.value), item.evaluation.truth)
@@ -102,6 +107,8 @@ class Metrics(Collector):
                           (((node,), node not in status.gone) for node in status.nodes))
         yield self._gauge("node_drained", "1 if the node is drained, even partly.", ("node",),
                           (((node,), node in status.drained) for node in status.nodes))
+        yield self._gauge("node_out_for_repair", "1 if the compute was evacuated, and is not resumed yet.",
+                          ("node",), (((node,), node in status.out_for_repair) for node in status.nodes))
         yield self._gauge("member_healthy", "1 if the layer's member is healthy, 0 if unhealthy or unknown.",
                           ("layer", "node"), (((item.layer, node), node not in item.unhealthy)
                                               for item in status.members

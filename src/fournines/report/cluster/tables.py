@@ -7,6 +7,7 @@ from collections.abc import Iterable, Sequence
 from rich.console import Console
 from rich.text import Text
 
+from fournines.blueprint import out_for_repair
 from fournines.blueprint.contribution import StorageReport, StuckResource
 from fournines.blueprint.node_names import IN_FULL, name_list
 from fournines.blueprint.reasons import listed, of_nodes
@@ -21,7 +22,7 @@ from fournines.report.cluster.poll import state_words
 
 _SEVERITY = {Severity.ERROR: BAD, Severity.WARNING: DOUBTFUL, Severity.INFO: QUIET}
 _STATE = {State.AVAILABLE: GOOD, State.DEGRADED: DOUBTFUL, State.OUTAGE: BAD, State.UNKNOWN: BAD}
-_MOST_REASONS, _MOST_STUCK = 3, 10
+_MOST_REASONS, _MOST_STUCK, _MOST_DOWN = 3, 10, 20
 
 
 def show_findings(console: Console, findings: Iterable[Finding]) -> None:
@@ -57,6 +58,10 @@ def show_status(console: Console, status: Status) -> None:
         console.print(line((f"{len(rest)} more unreachable: ", BAD), name_list(node for node, _ in rest)))
     for node, state in status.drained.items():
         console.print(line((f"{node} is {state}", DOUBTFUL), f"; to end that: fournines node resume {node}"))
+    for node in status.out_for_repair:
+        console.print(line((f"{node} is out for repair", DOUBTFUL),
+                           f"; once it is on: fournines node resume {node}"))
+    _show_down_servers(console, status)
     _show_releases(console, status)
     _show_unmet(console, status)
     console.print()
@@ -90,6 +95,21 @@ def show_status(console: Console, status: Status) -> None:
         console.print(table)
         console.print()
     _show_losses(console, status.losses)
+
+
+def _show_down_servers(console: Console, status: Status) -> None:
+    if status.down_servers is None:
+        console.print(line(("which servers are down is unknown: ", DOUBTFUL), "no database answers"))
+        return
+    for node in dict.fromkeys(server.node for server in status.down_servers):
+        servers = [server for server in status.down_servers if server.node == node]
+        may_move = node in status.gone and not all(server.reason for server in servers)
+        remedy = f"; to recover them: fournines node evacuate {node}" if may_move else ""
+        console.print(line((f"{count(len(servers), 'server')} down on {node}", BAD), remedy))
+        for server in servers[:_MOST_DOWN]:
+            console.print(line(f"  {server}"))
+        if len(servers) > _MOST_DOWN:
+            console.print(line((f"  and {len(servers) - _MOST_DOWN} more; see --json", QUIET)))
 
 
 def _show_stuck(console: Console, stuck: Sequence[StuckResource]) -> None:
@@ -138,7 +158,7 @@ def _show_unmet(console: Console, status: Status) -> None:
         console.print(line(verdict, each.name))
         console.print(line((f"  {each.reason}", QUIET)))
     for warning in status.warnings:
-        if warning.holds is False:
+        if warning.holds is False and warning.name != out_for_repair.NAME:
             console.print(line(("warning, does not hold: ", DOUBTFUL), warning.name))
             console.print(line((f"  {warning.reason}", QUIET)))
     failing = sum(each.holds is False for each in status.unmet)

@@ -21,7 +21,7 @@ _ZONE = ("SELECT MIN(m.value) FROM nova_api.aggregate_hosts h"
          " WHERE h.host = s.host AND m.`key` = 'availability_zone'")
 _USED = ("SELECT COALESCE(SUM(a.used), 0) FROM placement.allocations a"
          " WHERE a.resource_provider_id = p.id AND a.resource_class_id = c.id")
-_SILENT_S = "ABS(TIMESTAMPDIFF(SECOND, COALESCE(s.last_seen_up, s.created_at), UTC_TIMESTAMP()))"
+SILENT_S = "ABS(TIMESTAMPDIFF(SECOND, COALESCE(s.last_seen_up, s.created_at), UTC_TIMESTAMP()))"
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,7 +50,7 @@ def _resource_classes(cluster: Cluster) -> tuple[str, ...]:
 
 
 def _query(cluster: Cluster) -> str:
-    return (f"SELECT JSON_ARRAY(s.host, ({_ZONE}), s.disabled IS TRUE OR s.forced_down IS TRUE, {_SILENT_S},"
+    return (f"SELECT JSON_ARRAY(s.host, ({_ZONE}), s.disabled IS TRUE OR s.forced_down IS TRUE, {SILENT_S},"
             f" c.name, i.total - i.reserved, i.allocation_ratio, ({_USED}))"
             " FROM nova.compute_nodes n"
             " JOIN nova.services s ON s.host = n.host AND s.`binary` = 'nova-compute' AND s.deleted = 0"
@@ -68,10 +68,15 @@ def _nova_option(cluster: Cluster, name: str) -> str:
     return ""
 
 
+def down_after_s(cluster: Cluster) -> int:
+    """Nova counts a compute as down once it has been silent for longer."""
+    return int(_nova_option(cluster, "service_down_time") or sizes.NOVA_DOWN_S.of(cluster))
+
+
 def _summarize(cluster: Cluster, found: list[Any]) -> tuple[ZoneCapacity, ...]:
     """Simulated computes are left out, because they take no tenant's instance."""
     default_zone = _nova_option(cluster, "default_availability_zone") or "nova"
-    down_s = int(_nova_option(cluster, "service_down_time") or sizes.NOVA_DOWN_S.of(cluster))
+    down_s = down_after_s(cluster)
     simulated = set(backends.simulated_computes(cluster))
     by_zone: dict[str, list[_Inventory]] = {}
     for row in found:

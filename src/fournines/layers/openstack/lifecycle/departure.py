@@ -24,8 +24,8 @@ from fournines.layers.openstack.tenant_work.description import sql_list
 
 _ENABLED = Registry("api.enabled computes", "/v2.1/os-services?binary=nova-compute", "services",
                     ("host", "status"))
-_MOVE = ("put the node back into the cluster file and run fournines node drain, or if it is dead, run "
-         "openstack server evacuate for each; or delete them")
+_MOVE = ("put the node back into the cluster file and run fournines node drain, or if it is dead, "
+         "fournines node evacuate; or delete them")
 # A volume refers to the cinder-volume that created it, whose deleted record Cinder's purge could not remove.
 _ADOPT_VOLUMES = (
     "UPDATE cinder.volumes v JOIN cinder.services former ON former.uuid = v.service_uuid"
