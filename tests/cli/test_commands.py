@@ -39,9 +39,9 @@ def test_every_command_explains_itself_and_shows_an_example(
 
 
 @pytest.mark.parametrize("command", [
-    "node evacuate",
-    "node drain", "node resume", "node replace", "node remove", "reboot", "upgrade", "backup", "restore",
-    "rotate passwords", "rotate corosync", "rotate fernet", "rotate certificates", "fence test"])
+    "node drain", "node evacuate", "node resume", "node replace", "node remove", "reboot", "upgrade",
+    "backup", "restore", "rotate passwords", "rotate corosync", "rotate fernet", "rotate certificates",
+    "fence test"])
 def test_every_operation_takes_the_same_flags(command: str) -> None:
     found = typer.main.get_command(cli.app)
     for word in command.split():
