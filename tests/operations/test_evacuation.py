@@ -19,6 +19,7 @@ from fournines.blueprint.contribution import Members
 from fournines.blueprint.predicate import Fact
 from fournines.blueprint.requests import Failed, Run, Unit
 from fournines.blueprint.snapshot import Probe
+from fournines.engine.compile import Blueprint
 from fournines.engine.observe import observe
 from fournines.engine.status import status as status_of
 from fournines.lab.paths import Paths
@@ -40,6 +41,7 @@ CONTROLLERS = ("ctl1", "ctl2", "ctl3")
 ADDRESSES = {"192.168.52.22", "10.0.53.22"}
 LOCAL_DISKS = ("    hypervisor: qemu ", "    disks: local\n    hypervisor: qemu ")
 INVARIANTS = (out_for_repair.NAME, "every compute is up in Nova")
+_COMPILED: dict[str, Blueprint] = {}   # by the text of the cluster file
 
 
 def server(identifier: str, **changes: object) -> Server:
@@ -149,7 +151,10 @@ def cloud(tmp_path, monkeypatch) -> Cloud:
     whole = Opened.blueprint
 
     def reduced(opened, store):
-        blueprint = whole(opened, store)
+        text = made.file.read_text()
+        if text not in _COMPILED:
+            _COMPILED[text] = whole(opened, store)
+        blueprint = _COMPILED[text]
         kept = [probe for probe in blueprint.probes
                 if probe.name in (out_for_repair.PROBE, compute.NOVA, "host.drained")]
         return replace(blueprint, probes=(*kept, *simple), singletons=(), storage=(), stuck=(),
@@ -251,7 +256,7 @@ def test_only_a_compute_is_evacuated(cloud, capsys, node):
 
 @pytest.mark.parametrize(("change", "blocklisted"), [
     (("cmp2, roles: [compute]", "cmp2, roles: [compute, storage]"), set()),
-    (("    workers: 1 ", "    volume_backends: {nas: {nfs: ['nas:/cinder']}}\n    workers: 1 "), ADDRESSES)])
+    (("    workers: 1 ", "    volume_backends: {nas: {nfs: 'nas:/cinder'}}\n    workers: 1 "), ADDRESSES)])
 def test_the_operator_states_what_the_blocklist_cannot_prove(cloud, capsys, change, blocklisted):
     cloud.change(*change)
     assert (evacuate("--yes"), cloud.log) == (1, [])
@@ -260,9 +265,10 @@ def test_the_operator_states_what_the_blocklist_cannot_prove(cloud, capsys, chan
     assert ("evacuate running" in cloud.log, cloud.blocklist) == (True, blocklisted)
 
 
-def test_a_compute_that_pacemaker_watches_must_have_been_fenced(cloud, capsys):
+def test_a_compute_that_pacemaker_watches_must_have_been_fenced(cloud, capsys, monkeypatch):
+    monkeypatch.setenv("FOURNINES_SECRET_LAB_SWITCHES", "made-up")
     cloud.change("cinder]", "cinder, masakari]")
-    cloud.change("  database: {}", "  membership: {fencing: lab}\n  instances: {recover: true}\n  database: {}")
+    cloud.change("  host: {}", "  host: {}\n  membership: {fencing: lab}\n  instances: {recover: true}")
     assert (evacuate("--yes", "--is-off"), cloud.log) == (1, [])
     assert "Pacemaker has fenced cmp2" in capsys.readouterr().err
 
@@ -304,8 +310,8 @@ def test_it_gets_its_disks_back_only_after_its_qemus_have_ended(cloud):
 def test_no_qemu_is_ended_while_the_blocklist_is_unknown(cloud):
     assert evacuate("--yes") == 0
     cloud.nodes["cmp2"].unreachable, cloud.qemu_runs = "", True
-    for name in CONTROLLERS:
-        cloud.nodes[name].script(lambda request: "blocklist" in getattr(request, "argv", ()), Failed("timeout"))
+    for node in cloud.nodes.values():
+        node.script(lambda request: "blocklist" in getattr(request, "argv", ()), Failed("timeout"))
     assert run("node", "resume", "cmp2") == 1
     assert (cloud.qemu_runs, cloud.recorded()) == (True, [["cmp2"]] * 3)
 
