@@ -125,6 +125,16 @@ async def test_an_unreachable_compute_is_skipped_and_catches_up_later():
     assert (await run(cloud))[0].outcome == "done"
 
 
+@pytest.mark.parametrize(("in_repair", "outcome"), [(("cmp2",), "done"), (("cmp1",), "partial")])
+async def test_skipping_a_compute_that_is_out_for_repair_is_no_failure(in_repair, outcome):
+    cloud = Cloud(3)
+    cloud.nodes["cmp2"].unreachable = "no route to host"
+    blueprint = cloud.blueprint()
+    ended = await apply(await cloud.plan(blueprint), blueprint, cloud.nodes, lambda event: None, mask,
+                        in_repair=in_repair)
+    assert (ended.outcome, ended.skipped_nodes) == (outcome, ("cmp2",))
+
+
 @pytest.mark.parametrize("roles", [("storage",), ("gateway",), ("compute", "storage")])
 async def test_other_roles_block_when_unreachable_and_stop_dependent_steps_when_they_fail(roles):
     cloud = Cloud(2, other=roles)

@@ -65,6 +65,14 @@ def await_status(admin: User, server: str, status: str) -> None:
     eventually(lambda: place(admin, server)[1] == status, f"{server} is {status}", WITHIN_S)
 
 
+def service(admin: User) -> dict:
+    return nova(admin, "GET", f"/os-services?host={DEAD}")["services"][0]
+
+
+def recorded(plane: ControlPlane) -> dict:
+    return json.loads(on(plane.lab, "ctl3", "cat", out_for_repair.FILE))["computes"]
+
+
 def blocklist(plane: ControlPlane) -> list[str]:
     listed = on(plane.lab, "ctl1", "ceph", "osd", "blocklist", "ls").split()
     return [entry for entry in listed if entry.startswith(f"{ADDRESS}:")]
@@ -133,42 +141,44 @@ def tenant(plane: ControlPlane) -> Iterator[Tenant]:
         undo.callback(nova, member, "DELETE", f"/os-server-groups/{group}")
         undo.callback(delete_servers, member)
 
-        def boot(name: str, **hints: str) -> str:
-            body = {"server": {"name": name, **template}, "os:scheduler_hints": hints}
-            server = nova(member, "POST", "/servers", body)["server"]["id"]
-            await_status(admin, server, "ACTIVE")
-            return server
+        def boot(name: str, count: int = 1, **hints: str) -> str:
+            body = {"server": {"name": name, "min_count": count, **template}, "os:scheduler_hints": hints}
+            return nova(member, "POST", "/servers", body)["server"]["id"]
 
-        def boot_on_dead(name: str) -> str:
-            server = boot(name)
+        running, stopped = boot("running"), boot("stopped")
+        boot("apart", 2, group=group)
+        pair = nova(member, "GET", f"/os-server-groups/{group}")["server_group"]["members"]
+        for server in (running, stopped, *pair):
+            await_status(admin, server, "ACTIVE")
+        [anti_affine] = [server for server in pair if place(admin, server)[0] == DEAD]
+        nova(member, "PUT", f"/servers/{running}", {"server": {"name": NAME}})
+        for server in (running, stopped):
             if place(admin, server)[0] != DEAD:
                 move = {"os-migrateLive": {"host": DEAD, "block_migration": "auto"}}
                 nova(admin, "POST", f"/servers/{server}/action", move)
-                eventually(lambda: place(admin, server) == (DEAD, "ACTIVE"), f"{name} has moved", WITHIN_S)
-            return server
-
-        running, stopped = boot_on_dead(NAME), boot_on_dead("stopped")
-        pair = [boot(name, group=group) for name in ("left", "right")]
-        [anti_affine] = [server for server in pair if place(admin, server)[0] == DEAD]
+        eventually(lambda: place(admin, running) == place(admin, stopped) == (DEAD, "ACTIVE"),
+                   f"both are on {DEAD}", WITHIN_S)
         nova(member, "POST", f"/servers/{stopped}/action", {"os-stop": None})
-        await_status(admin, stopped, "SHUTOFF")
         [port] = member.send("GET", NEUTRON, f"/v2.0/ports?device_id={running}").ok()["ports"]
         request = {"floatingip": {"floating_network_id": public, "port_id": port["id"]}}
         floating = member.send("POST", NEUTRON, "/v2.0/floatingips", request).ok()["floatingip"]
         undo.callback(member.send, "DELETE", NEUTRON, f"/v2.0/floatingips/{floating['id']}")
         in_guest(plane, floating["floating_ip_address"], f"echo {MARK} >mark && sync")
+        await_status(admin, stopped, "SHUTOFF")
         yield Tenant(plane, admin, member.project, running, stopped, anti_affine,
                      floating["floating_ip_address"])
 
 
 @contextmanager
-def resumed_afterwards(plane: ControlPlane) -> Iterator[None]:
-    """Also after a failure. librbd blocklists each former owner of an image's lock for an hour."""
+def tidied_afterwards(plane: ControlPlane) -> Iterator[None]:
+    """Resume it after a failure. librbd blocklists each former owner of an image's lock for an hour."""
     try:
         yield
-    finally:
+    except BaseException:
         plane.lab.machine(DEAD).wait_up(WITHIN_S)
         plane.succeed("node", "resume", DEAD)
+        raise
+    finally:
         for entry in blocklist(plane):
             on(plane.lab, "ctl1", "ceph", "osd", "blocklist", "rm", entry)
 
@@ -195,57 +205,49 @@ def assert_returns(tenant: Tenant) -> None:
     written = in_guest(plane, tenant.address, f"echo more >>mark && sync && cat mark {BOOT_ID.split()[1]}")
     assert written.split() == [MARK, "more", boot]
     assert f"{ADDRESS}:0/0" not in blocklist(plane)
-    [service] = nova(tenant.admin, "GET", f"/os-services?host={DEAD}")["services"]
-    assert (service["status"], service["state"]) == ("enabled", "up")
-    status = plane.run("status", "--json").data
-    assert (status["out_for_repair"], status["down_servers"]) == ([], [])
+    assert service(tenant.admin).items() >= {"status": "enabled", "state": "up"}.items()
+    assert recorded(plane) == {}
 
 
 def test_a_compute_loses_power_and_returns_after_a_controllers_reboot(plane: ControlPlane,
                                                                       tenant: Tenant) -> None:
-    refused = plane.run("node", "evacuate", DEAD, "--yes", "--is-off")
-    assert (refused.code, f"{DEAD} answers" in refused.err) == (1, True)
     machine = plane.lab.machine(DEAD)
-    with resumed_afterwards(plane):
+    with tidied_afterwards(plane):
         machine.power_off()
         try:
-            eventually(lambda: bool(tenant.down(plane.run("status", "--json").data)), "down", WITHIN_S)
+            eventually(lambda: service(tenant.admin)["state"] == "down", "Nova misses it", WITHIN_S)
             shown = plane.run("status").out
             print(shown)
-            assert f"fournines node evacuate {DEAD}" in shown
+            assert f"to recover them: fournines node evacuate {DEAD}" in shown
             assert f"{NAME!r} ({tenant.running})" in shown
             assert tenant.stopped not in shown
-            preview = plane.run("node", "evacuate", DEAD, "--dry-run")
-            print(preview.out, preview.err)
-            assert preview.code == 2
-            assert f"{ADDRESS}:0/0" not in blocklist(plane)
 
             assert_recovered(tenant, plane.succeed("node", "evacuate", DEAD, "--yes", "--json").events[-1])
 
-            again = plane.succeed("node", "evacuate", DEAD, "--yes")
-            print(again.out, again.err)
-            assert tenant.places() == [(OTHER, "ACTIVE"), (OTHER, "SHUTOFF"), (DEAD, "ACTIVE")]
-            status = plane.run("status", "--json").data
-            assert (status["state"], status["out_for_repair"]) == ("available", [DEAD])
-            assert tenant.down(status) == [tenant.anti_affine]
             plane.succeed("reboot", "--node", "ctl3", "--yes")
-            assert DEAD in json.loads(on(plane.lab, "ctl3", "cat", out_for_repair.FILE))["computes"]
+            assert DEAD in recorded(plane)
         finally:
             machine.power_on()
         machine.wait_up(WITHIN_S)
         # nova-compute starts at boot, and cannot open the disk of the server that was left.
         await_status(tenant.admin, tenant.anti_affine, "ERROR")
         assert tenant.domains(DEAD) == set()
+        status = plane.run("status", "--json").data
+        assert (status["out_for_repair"], tenant.down(status)) == ([DEAD], [tenant.anti_affine])
         assert_returns(tenant)
 
 
 def test_a_compute_that_was_only_cut_off_loses_its_copies(plane: ControlPlane, tenant: Tenant) -> None:
-    machine = plane.lab.machine(DEAD)
-    with resumed_afterwards(plane):
+    machine, command = plane.lab.machine(DEAD), ("node", "evacuate", DEAD, *plane.over_ssh)
+    with tidied_afterwards(plane):
+        assert f"{DEAD} answers" in plane.run(*command, "--yes", "--is-off").err
         machine.cut("management")
         try:
-            evacuated = plane.succeed("node", "evacuate", DEAD, *plane.over_ssh, "--yes", "--json")
-            assert_recovered(tenant, evacuated.events[-1])
+            assert plane.run(*command, "--dry-run").code == 2
+            assert f"{ADDRESS}:0/0" not in blocklist(plane)
+            assert_recovered(tenant, plane.succeed(*command, "--yes", "--json").events[-1])
+            assert plane.succeed(*command, "--yes", "--json").events[-1]["result"]["evacuated"] == []
+            assert place(tenant.admin, tenant.anti_affine) == (DEAD, "ACTIVE")
         finally:
             machine.heal("management")
         assert tenant.domains(DEAD) == {tenant.running, tenant.anti_affine}
