@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import signal
 from dataclasses import astuple, dataclass, field, replace
 from io import StringIO
 from pathlib import Path
@@ -22,12 +23,13 @@ from fournines.blueprint.snapshot import Probe
 from fournines.engine.compile import Blueprint
 from fournines.engine.observe import observe
 from fournines.engine.status import status as status_of
+from fournines.errors import Interrupted
 from fournines.lab.paths import Paths
 from fournines.layers.ceph import health as ceph
 from fournines.layers.common.service_registry import HYPERVISORS
 from fournines.layers.nova_compute import health as compute
 from fournines.layers.nova_compute.restore import domains
-from fournines.layers.openstack.services.nova.stranded import Server
+from fournines.layers.openstack.services.nova.stranded import Server, restore_states
 from fournines.on_node.openstack.evacuate import REASON
 from fournines.operations import down_servers
 from fournines.operations.context import Opened
@@ -219,6 +221,21 @@ def test_a_server_is_left_with_the_reason(cloud, capsys, left, reason):
     ended = result(capsys)
     assert (ended["evacuated"], [each["reason"] for each in ended["left"]]) == (["rebooted"], [reason])
     assert "evacuate a" not in cloud.log
+
+
+def test_ctrl_c_leaves_no_server_in_error_and_the_command_continues(cloud):
+    def interrupt(request):
+        signal.raise_signal(signal.SIGINT)
+        return cloud.answer(request)
+
+    cloud.servers[:] = [server("anti-affine"), server("running")]
+    ctl1 = cloud.nodes["ctl1"]
+    ctl1.script(lambda request: getattr(request, "argv", ())[-1:] == ("anti-affine",), interrupt)
+    assert evacuate("--yes") == Interrupted.exit_code
+    assert "evacuate running" not in cloud.log
+    assert ctl1.changing()[-1] == restore_states("cmp2")
+    ctl1.script(Run, cloud.answer)
+    assert (evacuate("--yes"), [left.id for left in cloud.servers]) == (0, ["anti-affine"])
 
 
 def test_local_disks_are_not_replaced(cloud, capsys):
