@@ -10,7 +10,7 @@ import io
 import os
 import tarfile
 import time
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -19,6 +19,7 @@ from fournines import __version__
 from fournines.blueprint import replies
 from fournines.blueprint.requests import Failed, Run
 from fournines.durable import PRIVATE_FILE, write_durably
+from fournines.engine.verify import Checked
 from fournines.engine.wait_healthy import check
 from fournines.errors import FourninesError, Refused, Unreachable
 from fournines.operations import signals
@@ -88,11 +89,9 @@ def support_bundle(opened: Opened, path: str | os.PathLike[str], *, since: datet
             await asyncio.gather(*(add_node(archive, connections[name]) for name in names))
             on_notice("checking the invariants")
             checked = await check(blueprint, connections, 0.0, paced=location.is_paced(opened.cluster))
-        findings = [each.finding.as_lines() for each in checked if each.finding]
-        holding = f"{len(checked) - len(findings)} of {len(checked)} invariants hold"
         about = [f"Fournines {__version__}", f"written at {datetime.now(UTC):%Y-%m-%dT%H:%M:%SZ}",
                  *(f"incomplete: {name}: {problem}" for name, problem in sorted(incomplete.items()))]
-        _add(archive, {"about.txt": "\n".join(about), "verify.txt": mask("\n".join((*findings, holding))),
+        _add(archive, {"about.txt": "\n".join(about), "verify.txt": mask(_verdicts(checked)),
                        "cluster.yaml": mask(opened.file.read_text(encoding="utf-8", errors="replace"))})
 
     with tarfile.open(fileobj=content, mode="w:gz") as archive:
@@ -110,6 +109,12 @@ def _refuse_path(path: Path) -> None:
         raise Refused(f"{printable(str(path))} exists", hint="remove it, or give another name with --out")
     if not (os.path.isdir(path.parent) and os.access(path.parent, os.W_OK)):
         raise FourninesError(f"{printable(str(path.parent))} is not a directory that you can write to")
+
+
+def _verdicts(checked: Sequence[Checked]) -> str:
+    findings = [each.finding for each in checked if each.finding]
+    lines = [f"{each.severity}: {each.summary}\n  {each.detail}" for each in findings]
+    return "\n".join((*lines, f"{len(checked) - len(findings)} of {len(checked)} invariants hold"))
 
 
 async def _of_node(node: Node, query: Query, mask: Callable[[str], str]) -> tuple[dict[str, str], str]:

@@ -35,11 +35,14 @@ def debug(service: str, *, for_s: float = DEFAULT_S, nodes: Collection[str] = ()
         paths = {_HAS_HANDLER: service_logs.config_path(service), _HAS_FILE: debug_file(service)}
         probes = tuple(Probe(probe, dict.fromkeys(names, FileFacts((path,))), replies.any_exists)
                        for probe, path in paths.items())
-        gone = (await context.observe(probes)).gone
-        context.skipped = tuple(name for name in names if name in gone)
-        reachable = [name for name in names if name not in gone]
+        seen = await context.observe(probes)
+        context.skipped = tuple(name for name in names if name in seen.gone)
+        reachable = [name for name in names if name not in seen.gone]
         if not reachable:
             raise Refused(f"unreachable: {name_list(names)}", hint="see fournines status")
+        if outdated := [name for name in reachable if seen.value(name, _HAS_HANDLER) is not True]:
+            raise Refused(f"{service} does not have the log handler yet on {name_list(outdated)}",
+                          hint="run fournines apply first")
         if context.skipped:
             context.result["skipped_nodes"] = list(context.skipped)
             context.notice(f"unreachable, and skipped: {name_list(context.skipped)}")
@@ -71,8 +74,7 @@ def _turn_on(service: str, for_s: int, nodes: Collection[str]) -> Step:
     """The time is by each node's own clock."""
     touch = Run(("touch", f"--date=now + {for_s} seconds", debug_file(service)))
     return Step(f"host: log the debug messages of {service} for {for_s} s", On.EACH,
-                dict.fromkeys(nodes, (touch,)), "its daemons do so until the time of that file",
-                only_if=Fact(_HAS_HANDLER), refusal="run fournines apply first")
+                dict.fromkeys(nodes, (touch,)), "its daemons do so until the time of that file")
 
 
 def _turn_off(service: str, nodes: Collection[str]) -> Step:
