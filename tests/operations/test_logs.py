@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import base64
 import json
 import os
@@ -152,7 +153,7 @@ def test_a_bundle_needs_the_secret_store(file, journals, capsys):
 def test_ctrl_c_leaves_no_file(file, journals, world, capsys, command):
     def interrupt(_request):
         signal.raise_signal(signal.SIGINT)
-        return Failed("cancelled")
+        raise asyncio.CancelledError   # as a real node's wait does then
 
     world.nodes["ctl2"].script(is_search, interrupt)
     before = set(file.parent.iterdir())

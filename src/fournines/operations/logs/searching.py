@@ -127,11 +127,16 @@ async def search(node: Node, query: Query, mask: Callable[[str], str]) -> Found:
         return Found(problem=mask(problem.message_for(node.name)))
     if isinstance(reply, Failed):
         return Found(problem=mask(reply.reason))
-    printed, entries = json.loads(replies.stdout(reply)), []
+    # Masking a whole journal takes seconds, which must not hold up the other nodes or Ctrl-C.
+    return await asyncio.to_thread(_parse, node.name, replies.stdout(reply), mask)
+
+
+def _parse(node: str, output: str, mask: Callable[[str], str]) -> Found:
+    printed, entries = json.loads(output), []
     for line in reversed(zlib.decompress(base64.b64decode(printed["entries"])).splitlines()):
         time_us, unit, priority, message = json.loads(line)
         time = _EPOCH + timedelta(microseconds=time_us)
-        entries.append(Entry(time, node.name, unit, Level.of(priority), mask(message)))
+        entries.append(Entry(time, node, unit, Level.of(priority), mask(message)))
     return Found(tuple(entries), tuple(printed["services"]), printed["ended"] == "limit",
                  _CUT_SHORT.get(printed["ended"], ""))
 
