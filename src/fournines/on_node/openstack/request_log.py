@@ -65,7 +65,7 @@ class RequestLog:
     def __call__(self, environ: Environ, start_response: Callable[..., Any]) -> Iterable[bytes]:
         method, path = environ["REQUEST_METHOD"], _path(environ)   # before routing changes them
         # HAProxy adds its client last.
-        client = environ.get("HTTP_X_FORWARDED_FOR", environ.get("REMOTE_ADDR", "")).rpartition(",")[2]
+        client = (environ.get("HTTP_X_FORWARDED_FOR") or environ.get("REMOTE_ADDR") or "").rpartition(",")[2]
         began, is_logged = time.monotonic(), False
 
         def log(status: int, request_id: str = "") -> None:
