@@ -23,7 +23,6 @@ from fournines.cli.options import (
     Yes,
     duration,
 )
-from fournines.cli.work import print_note
 from fournines.cluster.notation import Wrong, one_line, parse_duration
 from fournines.errors import FourninesError
 from fournines.operations.connection import Via
@@ -68,6 +67,7 @@ def logs(
     Examples: `fournines logs --resource 6f1c2a9e --text DELETE` · `fournines logs --request req-0d1f6a9e` ·
     `fournines logs --service nova --level error --since 2h`
     """
+    from fournines.cli.work import print_note
     from fournines.operations.logs import searching
 
     start, end = _time("--since", since), _time("--until", until)
@@ -101,6 +101,7 @@ def support_bundle(
 
     Examples: `fournines support-bundle` · `fournines support-bundle --since 2h --node cmp1 --out case.tar.gz`
     """
+    from fournines.cli.work import print_note
     from fournines.operations.logs import bundle
 
     start, opened = _time("--since", since), open_cluster(file)
@@ -156,5 +157,7 @@ def _time(option: str, typed: str | None) -> datetime | None:
 
 
 def _name_incomplete(problems: Mapping[str, str]) -> None:
+    from fournines.cli.work import print_note
+
     for node, problem in problems.items():
         print_note(printable(f"incomplete: {node}: {problem}"))
