@@ -84,8 +84,9 @@ def test_every_unit_of_openstack_names_the_environment(locked, everything, tmp_p
 def test_a_pin_changes_only_the_files_of_the_services_that_run_it(tmp_path, pin, services):
     everything = blueprint(written(tmp_path, "everything"))
     pinned = blueprint(written(tmp_path, "everything", f"wheels: {{pins: {{{pin} {HASH}}}}}"))
+    # The backup's files hold the cluster file, and the work watchdog runs the Pythons of several services.
     changed = {item for node, items in pinned.files.items() for item in {*items} - {*everything.files[node]}
-               if not item.path.startswith("/etc/fournines/backup")}   # they hold the cluster file
+               if not item.path.startswith(("/etc/fournines/backup", "/etc/fournines/work-watchdog"))}
     named = {name for item in changed for name in re.findall(rb"/2026\.1-([a-z]+)-", item.content)}
     assert named == {name.encode() for name in services}
     assert all(any(name in item.path.replace("openstack-dashboard", "horizon") for name in services)
