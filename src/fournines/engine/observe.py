@@ -6,6 +6,7 @@ import asyncio
 import time
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
+from itertools import chain
 
 from fournines.blueprint.predicate import Predicate
 from fournines.blueprint.requests import Failed, Reply, Request, UnitFacts
@@ -74,7 +75,7 @@ async def observe_paced(nodes: Mapping[str, Node], probes: Sequence[Probe],
 
 
 def _share_requests(one: Probe, other: Probe) -> bool:
-    requests = (*one.requests.values(), *other.requests.values())
+    requests = chain(one.requests.values(), other.requests.values())
     return one.requests == other.requests or all(isinstance(each, UnitFacts) for each in requests)
 
 

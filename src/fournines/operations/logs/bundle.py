@@ -140,7 +140,7 @@ async def _of_node(node: Node, query: Query, mask: Callable[[str], str]) -> tupl
 
 
 def _add(archive: tarfile.TarFile, files: Mapping[str, str]) -> None:
-    """Whoever prints a file gets no control characters."""
+    """Control characters are escaped, so the files are safe to print."""
     for name, text in files.items():
         data = "".join(f"{printable(line.expandtabs())}\n" for line in text.splitlines()).encode()
         member = tarfile.TarInfo(f"support-bundle/{name}")
