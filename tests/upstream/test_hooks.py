@@ -9,6 +9,7 @@ import pytest
 
 from fournines.blueprint.files import NodeFile
 from fournines.formats import ini
+from fournines.layers.common import service_logs
 from fournines.layers.openstack.services import aodh, glance, gnocchi, heat, masakari, swift
 from fournines.layers.openstack.services.ceilometer import agents as ceilometer_agents
 from fournines.layers.openstack.services.glance import rbd as glance_rbd
@@ -43,6 +44,11 @@ def install(sandbox: Sandbox, rendered: dict[str, NodeFile], *prefixes: str) -> 
     for path, file in rendered.items():
         if path.startswith(prefixes):
             sandbox.write(path, file.content.decode(), file.mode)
+
+
+def logging_of(service: str) -> tuple[str, ...]:
+    """The files that a program needs if it runs with the environment of that service's units."""
+    return service_logs.HANDLER, service_logs.config_path(service)
 
 
 def append(sandbox: Sandbox, path: str, text: str) -> None:
@@ -134,7 +140,7 @@ print(json.dumps(found))
 
 
 def test_aodh_posts_only_where_our_rules_allow(sandbox: Sandbox, rendered: dict[str, NodeFile]) -> None:
-    install(sandbox, rendered, aodh.GUARD_FOLDER + "/")
+    install(sandbox, rendered, aodh.GUARD_FOLDER + "/", *logging_of("aodh"))
     variables = environment_of(rendered, "aodh-notifier.service")
     variables["ALARM_RULES"] += " +127.0.0.1:8000"
     said = sandbox.run(sandbox.release.program("aodh-notifier").replace("aodh-notifier", "python"), "-",
@@ -189,7 +195,7 @@ import os; os._exit(0)
 def test_glance_shows_an_images_url_to_services_but_not_to_its_owner(
         sandbox: Sandbox, rendered: dict[str, NodeFile]) -> None:
     image, data = "7c0c5d0e-5b0e-4c58-9d0b-2f6a3f6f7a10", '{"direct_url": "in the data"}'
-    install(sandbox, rendered, glance_rbd.PASTE, glance_rbd.FILTERS + "/")
+    install(sandbox, rendered, glance_rbd.PASTE, glance_rbd.FILTERS + "/", *logging_of("glance"))
     append(sandbox, glance.CONFIG, f"{KEYSTONE}[DEFAULT]\nshow_image_direct_url = true\n"
            "enabled_backends = local:file\n[glance_store]\ndefault_backend = local\n"
            "[local]\nfilesystem_store_datadir = /data\n[paste_deploy]\nflavor = keystone\n")
