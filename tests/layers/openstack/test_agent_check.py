@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import socket
 import threading
 from collections.abc import Iterator
@@ -14,6 +15,7 @@ import pytest
 
 from fournines.layers.common.layer import Site
 from fournines.layers.openstack import agent_check as rendered
+from fournines.on_node.lib import booted
 from fournines.on_node.lib.daemon import UnitStatus
 from fournines.on_node.openstack import errands as check_script
 from fournines.on_node.openstack.errands import Account, Server, ServiceCheck, Settings, Store
@@ -192,6 +194,32 @@ def test_a_draining_service_has_weight_zero_until_it_responds_after_the_restart(
     assert check.weight() == "0%"
     cloud.status = 200
     check.run_once()
+    assert check.weight() == "100%"
+
+
+@pytest.fixture
+def boot_mark(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    monkeypatch.setattr(booted, "BOOTED", tmp_path / "booted")
+    booted.BOOTED.touch()
+    return booted.BOOTED
+
+
+@pytest.mark.parametrize("interruption", [0, 500])
+def test_after_a_boot_a_service_has_weight_zero_until_it_is_prompt(
+        cloud: Cloud, check: ServiceCheck, boot_mark: Path, monkeypatch, interruption: int) -> None:
+    monkeypatch.setattr(check_script, "ANSWER_S", 1.1)
+    outcomes(cloud, check, 200, 200, 200, 200, interruption, 200, 200, 200, 200)
+    assert (check.weight(), check.pause_s) == ("0%", 0.5)
+    outcomes(cloud, check, 200)
+    assert (check.weight(), check.pause_s) == ("100%", 2.0)
+    outcomes(cloud, check, 0)
+    assert check.weight() == "100%", "slowness later on takes no server out"
+
+
+def test_the_warm_up_ends_by_itself(check: ServiceCheck, boot_mark: Path) -> None:
+    assert check.weight() == "0%"
+    long_ago = boot_mark.stat().st_mtime - check_script.WARM_UP_S
+    os.utime(boot_mark, (long_ago, long_ago))
     assert check.weight() == "100%"
 
 

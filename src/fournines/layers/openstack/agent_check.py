@@ -1,4 +1,4 @@
-"""Install ``node/errands.py``, which runs synthetic API checks for HAProxy, on every controller."""
+"""Install ``errands.py``, which runs synthetic API checks for HAProxy, on every controller."""
 
 from __future__ import annotations
 
@@ -12,25 +12,28 @@ from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Gate, Service
 from fournines.blueprint.unit_active import active
 from fournines.cluster.topology import Node
+from fournines.formats.document import notice
 from fournines.layers.common.daemon_unit import NETWORK, daemon_unit
 from fournines.layers.common.layer import Site
 from fournines.layers.openstack import drain, settings
 from fournines.layers.openstack.services import chosen
 from fournines.layers.openstack.services.keystone import records
+from fournines.on_node.lib.booted import BOOTED
 
 UNIT, PORT = drain.TELLS, 9201
 SCRIPT, SETTINGS = "/usr/lib/fournines/errands.py", "/etc/fournines/errands.json"
 UNIT_FILE = f"/etc/systemd/system/{UNIT}"
+_BOOTED_RULE = "/etc/tmpfiles.d/fournines-booted.conf"
 RUNS = "api.errands"
 _READY_S = 20.0
 
 
 def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
-    """The script, its settings and its unit."""
+    """The script, its settings, its unit, and the rule that marks a boot."""
     return (script("openstack", SCRIPT), *drain.files(site),
             NodeFile(SETTINGS, (json.dumps(_settings(site, node), indent=1) + "\n").encode(), 0o600,
                      secret=True),
-            _unit(site))
+            _unit(site), NodeFile(_BOOTED_RULE, f"{notice()}f! {BOOTED}\n".encode()))
 
 
 def _settings(site: Site, node: Node) -> dict[str, object]:

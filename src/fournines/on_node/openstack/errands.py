@@ -13,6 +13,8 @@ failures (agent-check, section 5.2 of HAProxy's configuration manual).
 * A web page must have its stylesheet.
 * A draining service (``leave.py``) gets weight 0 until it has restarted and responded, because it accepts
   connections while it is still loading.
+* After a boot, a service gets weight 0 until it responds promptly: its health page passes while the node is
+  still busy with starting the others. A low weight would not do, because leastconn picks any idle server.
 * On a drained node every service gets weight 0.
 
 Installed as /usr/lib/fournines/errands.py.
@@ -35,6 +37,7 @@ from socketserver import StreamRequestHandler, ThreadingTCPServer
 from urllib.parse import urljoin
 
 from fournines.on_node.lib import daemon, keystone, rest
+from fournines.on_node.lib.booted import booted_within
 from fournines.on_node.lib.daemon import UnitStatus, log
 from fournines.on_node.lib.drained import DRAINED
 from fournines.on_node.lib.keystone import Token
@@ -42,6 +45,8 @@ from fournines.on_node.lib.keystone import Token
 TOKEN_LIVES_S = 1500.0     # Keystone's tokens last an hour
 LOGIN_PAUSE_S = 10.0       # each login costs Keystone a password hash
 ANSWER_S = 10.0
+PROMPT_S, PROMPT_CHECKS = 1.0, 5   # so many in a row end the warm-up
+WARM_UP_S = 600.0          # after the boot, at most
 UNAUTHORIZED, FAILED, UNAVAILABLE = 401, 500, 503
 SUBJECT = "the APIs"
 
@@ -55,7 +60,7 @@ class Settings:
     interval_s: float
     """The pause between checks."""
     fastinterval_s: float
-    """The pause after a failed check, and while the service drains."""
+    """The pause after a failed check, and while the service drains or warms up."""
     fall: int
     """The number of consecutive failures that takes a service out."""
     store_answer_s: float
@@ -195,6 +200,12 @@ class ServiceCheck:
         self._failures = 0
         self._told = ""
         self._left = False
+        self._prompt_checks = 0
+
+    @property
+    def warms_up(self) -> bool:
+        """Whether the service has not yet responded promptly since a recent boot."""
+        return self._prompt_checks < PROMPT_CHECKS and booted_within(WARM_UP_S)
 
     @property
     def served(self) -> bool:
@@ -204,12 +215,14 @@ class ServiceCheck:
     def weight(self) -> str:
         """The agent-check response."""
         self._left = self._left or os.path.exists(self._mark)
-        return "100%" if self.served and not self._left and not os.path.exists(DRAINED) else "0%"
+        is_held_back = self._left or self.warms_up or os.path.exists(DRAINED)
+        return "100%" if self.served and not is_held_back else "0%"
 
     @property
     def pause_s(self) -> float:
         """The time until the next check."""
-        return self._settings.fastinterval_s if self._failures or self._left else self._settings.interval_s
+        is_changing = self._failures or self._left or self.warms_up
+        return self._settings.fastinterval_s if is_changing else self._settings.interval_s
 
     def run_once(self) -> None:
         """Check once, and log a change of the state or of the reason for a failure."""
@@ -218,11 +231,12 @@ class ServiceCheck:
             return
         url = self._url.format(user=token.user, project=token.project)
         headers = {**self._settings.headers.get(self._name, {}), "X-Auth-Token": token.text}
+        began_s = time.monotonic()
         try:
             status, _, _, content = rest.request("GET", url, headers, timeout_s=ANSWER_S)
             problem = f"{url}: {status}" if status >= FAILED else missing_stylesheet(url, content)
         except TimeoutError:
-            return
+            pass
         except rest.NO_RESPONSE as error:
             self._note(f"{url}: {error!r}")
         else:
@@ -230,6 +244,11 @@ class ServiceCheck:
             if status == UNAUTHORIZED:
                 self._account.refused(token)
             self._note(problem or (self._store.trouble() if self._store else ""))
+        if self.warms_up:
+            is_prompt = not self._failures and time.monotonic() - began_s <= PROMPT_S
+            self._prompt_checks = self._prompt_checks + 1 if is_prompt else 0
+            if not self.warms_up:
+                log.info(f"{self._name} has warmed up")
 
     def _note(self, problem: str) -> None:
         before = self.served
