@@ -14,6 +14,7 @@ from fournines.blueprint.contribution import Contribution, Exchange
 from fournines.blueprint.requests import Reply
 from fournines.layers.common.layer import Layer, Site
 from fournines.layers.host import maintenance as host
+from fournines.layers.host import power
 from store_cluster import FRONT, NODES, STORE, FrontSpec, World, idle
 
 
@@ -27,7 +28,8 @@ class HostSpec(FrontSpec):
 
 def marks_of(site: Site) -> Contribution:
     nodes = tuple(node.name for node in site.cluster.nodes)
-    return Contribution(probes=(drained.probe(nodes),), invariants=(host.invariant(nodes),))
+    return Contribution(probes=(drained.probe(nodes),), invariants=(host.invariant(nodes),)).plus(
+        power.contribution(nodes))
 
 
 HOST = Layer("host", HostSpec, (), lambda cluster, timers: Exchange(), marks_of, lifecycle=idle)

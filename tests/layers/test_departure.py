@@ -35,7 +35,7 @@ from fournines.layers.rabbitmq import departure as messaging
 from fournines.layers.rabbitmq.health import BROKER, Broker
 from fournines.operations.context import Opened, _placeholder, load
 from fournines.operations.nodes import members
-from fournines.operations.nodes.shutdown import stop_services
+from fournines.operations.nodes.stopping import stop_services
 from fournines.operations.operation import Context
 
 EXAMPLES = Path(__file__).parents[2] / "examples"

@@ -116,7 +116,6 @@ def machines(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys) -> Machine
                     lifecycle=lambda: idle(depart={Forget.MEMBERS: forget})),)
     monkeypatch.setattr("fournines.transport.pipe.PipeNode", lambda transport: made.nodes[transport.name])
     monkeypatch.setattr("fournines.engine.preflight.facts.gather", no_facts)
-    monkeypatch.setattr("fournines.operations.nodes.shutdown.LAYERS", layers)
     monkeypatch.setattr("fournines.layers.LAYERS", layers)
     monkeypatch.setattr("fournines.layers.SPECS", {"ring": FrontSpec})
     monkeypatch.setattr("fournines.operations.location.lab.Paths", lambda: Paths(labs=tmp_path / "labs"))

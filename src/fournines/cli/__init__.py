@@ -31,7 +31,7 @@ from fournines.cli import (
     secret_import,
     status,
 )
-from fournines.cli.operations import backup, ceph, maintenance, members, node, repair, upgrade
+from fournines.cli.operations import backup, ceph, maintenance, members, node, power_cut, repair, upgrade
 from fournines.errors import ClusterFileError, FourninesError, Interrupted
 
 app = typer.Typer(
@@ -42,6 +42,7 @@ app = typer.Typer(
 for part in (init, check, audit, apply, pull, credentials, secret_import, status, backup, upgrade):
     part.add_to(app)
 maintenance.add_to(app)
+power_cut.add_to(app)
 repair.add_to(app)
 logs.add_to(app)
 app.add_typer(node.app, name="node")

@@ -180,7 +180,7 @@ def _lifecycle() -> Lifecycle:
         drain={Drain.DATA: maintenance.drain},
         resume={Resume.DISKS: maintenance.resume},
         depart={Prepare.DATA: departure.prepare, Forget.DISKS: departure.forget},
-        stop=Stop(),
+        stop=Stop(hold=maintenance.hold, release=maintenance.release),
         restore=Restore(after=backup.after_restore),
         upgrade=Upgrade(),
         availability=_availability)

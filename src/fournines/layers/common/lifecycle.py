@@ -70,6 +70,21 @@ class Forget(Enum):
     RECORDS = auto()
 
 
+class Shutdown(Enum):
+    """The phases of a shutdown of the cluster, on each node, before any service stops."""
+
+    RECOVERY = auto()    # no other compute could take the instances
+    JOBS = auto()
+    GUESTS = auto()
+
+
+class Start(Enum):
+    """The phases of the start that follows, on each node, once the control plane serves."""
+
+    RECOVERY = auto()
+    GUESTS = auto()
+
+
 class Reset(Enum):
     """The phases in which a restore prepares the nodes that kept running."""
 
@@ -79,12 +94,20 @@ class Reset(Enum):
 
 @dataclass(frozen=True, slots=True)
 class Stop:
-    """How a removed node's services stop. Layers stop in the reverse order of their start."""
+    """How the services of a removed node stop, and those of all nodes in a shutdown. Layers stop in the
+    reverse order of their start."""
 
     first: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
-    """The units that stop before those of any layer, by the name of their step."""
+    """The units of a removed node that stop before those of any layer, by the name of their step."""
     keep: tuple[str, ...] = ()
     """The units that keep running."""
+    shutdown: Mapping[Shutdown, Callable[[Site, str], Work]] = field(default_factory=dict)
+    start: Mapping[Start, Callable[[Site, str], Work]] = field(default_factory=dict)
+    """A layer without these starts at boot, and its members are awaited before any of them runs."""
+    hold: Callable[[Site, tuple[str, ...]], Work] | None = None
+    """After the phases of a shutdown: keeps the layer from reacting to the loss of these nodes."""
+    release: Callable[[Site, tuple[str, ...], float], Work] | None = None
+    """Undoes it when these nodes have booted. It may wait that many seconds for their services."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -25,6 +25,7 @@ from fournines.layers.host import (
     logs,
     maintenance,
     ports,
+    power,
     security,
     trust,
     unattended,
@@ -70,7 +71,7 @@ def contribute(site: Site) -> Contribution:
                     disks.invariant(nodes), *unfinished_rotation.invariants(site), *forwarding.invariants,
                     daemons.invariant(site.controllers), security.invariant(nodes)))
     return own.plus(controller_memory.contribution(site), kernel_tables.contribution(site.cluster),
-                    log_rotation.contribution(nodes))
+                    log_rotation.contribution(nodes), power.contribution(nodes))
 
 
 def _lifecycle() -> Lifecycle:

@@ -15,10 +15,16 @@ from fournines.findings import Severity
 from fournines.layers.common.layer import Site
 
 BOOT_ID = "host.boot_id"
-# Through a timer, so that the reply gets out before the connection is closed. systemd refuses the timer if an
-# interrupted run has already begun the reboot.
-REBOOT = Run(("sh", "-c", ("systemd-run --quiet --on-active=1 --timer-property=AccuracySec=100ms "
-                           'systemctl reboot || [ "$(systemctl is-system-running)" = stopping ]')))
+
+
+def systemctl_later(verb: str) -> Run:
+    """Through a timer, so that the reply gets out before the connection is closed. systemd refuses the timer
+    if an interrupted run has already begun to stop the node."""
+    return Run(("sh", "-c", ("systemd-run --quiet --on-active=1 --timer-property=AccuracySec=100ms "
+                             f'systemctl {verb} || [ "$(systemctl is-system-running)" = stopping ]')))
+
+
+REBOOT = systemctl_later("reboot")
 
 
 def invariant(nodes: tuple[str, ...]) -> Invariant:

@@ -16,12 +16,24 @@ from fournines.findings import Finding, Severity
 from fournines.layers.common import backends, remote_nodes, service_logs
 from fournines.layers.common.availability import HYPERVISORS, ModelService, Tier, Way
 from fournines.layers.common.layer import Layer, Site
-from fournines.layers.common.lifecycle import Below, Daemon, Lifecycle, Reset, Restore, Skip, Stop, Upgrade
+from fournines.layers.common.lifecycle import (
+    Below,
+    Daemon,
+    Lifecycle,
+    Reset,
+    Restore,
+    Shutdown,
+    Skip,
+    Start,
+    Stop,
+    Upgrade,
+)
 from fournines.layers.nova_compute import (
     artifacts,
     broker,
     ceph_keys,
     encryption,
+    guests,
     hardware,
     health,
     host_preparation,
@@ -135,7 +147,8 @@ def _contribute(site: Site) -> Contribution:
                     *host_preparation.invariants(site.cluster), spare_capacity.invariant(site.cluster),
                     *consoles.invariants),
         members=(health.members(site, nodes),))
-    return own.plus(simulated.contribution(site)).plus(out_for_repair.contribution(site.controllers))
+    return own.plus(guests.contribution(site, nodes), simulated.contribution(site),
+                    out_for_repair.contribution(site.controllers))
 
 
 def _availability(cluster: Cluster, below: Below) -> list[ModelService]:
@@ -163,7 +176,7 @@ def _lifecycle() -> Lifecycle:
         drain=Skip("the layer api migrates the instances"),
         resume=Skip("the layer api enables the compute service"),
         depart=Skip("the layer api checks for instances, and deletes the records"),
-        stop=Stop(),
+        stop=Stop(shutdown={Shutdown.GUESTS: guests.shut_down}, start={Start.GUESTS: guests.start}),
         restore=Restore(before={Reset.AGENTS: restore.before_restore}),
         upgrade=Upgrade(uses_schemas=True, daemons=_daemons),
         availability=_availability)

@@ -59,13 +59,13 @@ def _contribute(site: Site) -> Contribution:
 
 
 def _lifecycle() -> Lifecycle:
-    from fournines.layers.pacemaker import departure, maintenance
+    from fournines.layers.pacemaker import departure, maintenance, power_cut
 
     return Lifecycle(
         drain={Drain.PACEMAKER: maintenance.drain},
         resume={Resume.PACEMAKER: maintenance.resume},
         depart={Forget.MEMBERS: departure.forget},
-        stop=Stop(),
+        stop=Stop(hold=power_cut.hold, release=power_cut.release),
         restore=Skip("an apply loads Pacemaker's whole configuration"),
         upgrade=Upgrade(resume_first=True),
         availability=Skip("its quorum is part of each service that Pacemaker runs"))

@@ -18,7 +18,17 @@ from fournines.cluster.topology import Cluster
 from fournines.layers.common import remote_nodes
 from fournines.layers.common.departure import Departure
 from fournines.layers.common.layer import Layer, Site
-from fournines.layers.common.lifecycle import Drain, Lifecycle, Prepare, Resume, Skip, Stop, Upgrade
+from fournines.layers.common.lifecycle import (
+    Drain,
+    Lifecycle,
+    Prepare,
+    Resume,
+    Shutdown,
+    Skip,
+    Start,
+    Stop,
+    Upgrade,
+)
 from fournines.layers.pacemaker_remote import artifacts, health, local_disks, maintenance, ports, rules
 from fournines.layers.pacemaker_remote.artifacts import AGENT, RECORDS
 from fournines.layers.pacemaker_remote.spec import InstancesSpec
@@ -83,7 +93,8 @@ def _lifecycle() -> Lifecycle:
         drain={Drain.PACEMAKER: maintenance.drain},
         resume={Resume.RECOVERY: maintenance.resume},
         depart={Prepare.INSTANCES: prepare_departure},
-        stop=Stop(),
+        stop=Stop(shutdown={Shutdown.RECOVERY: maintenance.drain},
+                  start={Start.RECOVERY: maintenance.resume}),
         restore=Skip("Masakari's records are in the databases"),
         upgrade=Upgrade(),
         availability=Skip("the model does not follow single instances"))

@@ -41,7 +41,8 @@ def kept_during(site: Site, node: str, returning: Work) -> Work:
     all that it will."""
     if not _are_local(site):
         return returning
-    cleaned_up = FirstKnown(site.controllers, Fact(EVACUATIONS, desired=0))
+    evacuations = f"{EVACUATIONS} from {node}"   # the controllers are asked about a batch of computes
+    cleaned_up = FirstKnown(site.controllers, Fact(evacuations, desired=0))
     count = Run((RECORDS, "evacuations", node), timeout_s=60.0)
     hold = Step(f"instances: hold the local disks on {node}", On.EACH,
                 {node: run_once("pacemaker_remote", "keep_disks.py", "hold", INSTANCES)},
@@ -53,7 +54,7 @@ def kept_during(site: Site, node: str, returning: Work) -> Work:
                       why=f"they stay in {KEPT}", unless=All((cleaned_up, no_entry(HOLDS))),
                       only_if=cleaned_up, refusal="Nova's API must answer; see fournines verify",
                       until=Gate(no_entry(HOLDS), 30.0))
-    probes = (Probe(EVACUATIONS, dict.fromkeys(site.controllers, count), _parse_count),
+    probes = (Probe(evacuations, dict.fromkeys(site.controllers, count), _parse_count),
               first_entry(HOLDS, (node,), HELD))
     return Work((hold,), probes).then(returning).then(Work((wait,))).then(Work((release,)))
 

@@ -64,7 +64,7 @@ def reboot(nodes: Sequence[str] = (), *, within_s: float = BOOT_WITHIN_S, max_ba
 
     async def stages(context: Context) -> list[Stage]:
         cluster = context.opened.cluster
-        _require_known(cluster, nodes)
+        require_known(cluster, nodes)
         _refuse_in_repair(context, nodes)
         names = [each.name for each in cluster.nodes if not nodes or each.name in nodes]
         if in_repair := [name for name in names if name in context.skipped]:
@@ -186,7 +186,8 @@ async def _boot_ids(context: Context, nodes: Collection[str]) -> dict[str, str]:
     return {node: str(value) for node, value in snapshot.known(host.BOOT_ID).items()}
 
 
-def _require_known(cluster: Cluster, nodes: Collection[str]) -> None:
+def require_known(cluster: Cluster, nodes: Collection[str]) -> None:
+    """Raises ``Refused`` for a node that the file lacks, or if the nodes have no marks."""
     names = [each.name for each in cluster.nodes]
     for node in nodes:
         if node not in names:
@@ -203,7 +204,7 @@ def _refuse_in_repair(context: Context, nodes: Collection[str]) -> None:
 
 
 async def _require_reachable(context: Context, node: str) -> None:
-    _require_known(context.opened.cluster, (node,))
+    require_known(context.opened.cluster, (node,))
     snapshot = await context.observe((mark.probe((node,)),))
     if node in snapshot.gone:
         hint = ("power it on first, and wait until it has booted" if node in context.repairs.computes

@@ -22,7 +22,7 @@ from fournines.layers.common.departure import Departure
 from fournines.layers.common.lifecycle import Forget, Prepare
 from fournines.operations.nodes import roster
 from fournines.operations.nodes.roster import Roster, Survey
-from fournines.operations.nodes.shutdown import running_nodes, stop_services
+from fournines.operations.nodes.stopping import running_nodes, stop_services
 from fournines.operations.operation import Apply, Context, Local, Operation, Stage, Steps
 
 

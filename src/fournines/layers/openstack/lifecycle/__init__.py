@@ -10,6 +10,7 @@ from fournines.layers.common.lifecycle import (
     Prepare,
     Restore,
     Resume,
+    Shutdown,
     Stop,
     Upgrade,
 )
@@ -24,7 +25,7 @@ LIFECYCLE = Lifecycle(
     resume={Resume.CLIENTS: pauses.resume, Resume.INSTANCES: instances.resume},
     depart={Prepare.INSTANCES: departure.prepare, Prepare.DATA: departure.finish_jobs,
             Forget.RECORDS: departure.forget},
-    stop=Stop(),
+    stop=Stop(shutdown={Shutdown.JOBS: pauses.finish}),
     # Keystone's bootstrap sets Fournines's current password, and adds a newer release's roles.
     restore=Restore(held_back=procedures.before_start, repeated=(procedures.BOOTSTRAP,)),
     upgrade=Upgrade(stop_first=True, uses_schemas=True, daemons=rolling_upgrade.daemons,

@@ -127,16 +127,28 @@ def contribute(site: Site) -> Contribution:
                                              Severity.WARNING),))
 
 
+def _waiting(controllers: tuple[str, ...], node: str, units: tuple[str, ...]) -> Work:
+    finished = _finished(controllers, node, *units)
+    return Work((Step(f"api: let the jobs of {node} finish", On.FIRST, dict.fromkeys(controllers, ()),
+                      "stopping the node would break them", unless=unless_false(finished.holds),
+                      until=finished),))
+
+
+def finish(site: Site, node: str) -> Work:
+    """For a shutdown of the cluster, in which no other node could take new work."""
+    units = controller_units(site) if node in site.controllers else ()
+    if site.cluster.node(node).has(COMPUTE) and watchdog.runs_unit(site.cluster, nova.UNIT):
+        units += (COMPUTE_UNIT,)
+    return _waiting(site.controllers, node, units) if units else Work()
+
+
 def drain(site: Site, node: str, controllers: tuple[str, ...] = ()) -> Work:
     """A controller's jobs finish. The steps run on ``controllers``, by default the cluster's."""
     units = controller_units(site)
     if not units or (not controllers and node not in site.controllers):
         return Work()
     controllers = tuple(sorted(controllers or site.controllers, key=lambda name: name == node))
-    finished = _finished(controllers, node, *units)
-    wait = Work((Step(f"api: let the jobs of {node} finish", On.FIRST, dict.fromkeys(controllers, ()),
-                      "stopping the node would break them", unless=unless_false(finished.holds),
-                      until=finished),))
+    wait = _waiting(controllers, node, units)
     if BACKUP_UNIT not in units:
         return wait
     return Work((Step(f"api: keep new backups away from {node}", On.FIRST,

@@ -1,4 +1,4 @@
-"""Stop the services of nodes that are being removed, and keep them from starting at boot."""
+"""Stop the services of nodes: for good if they are being removed, or for a shutdown of the cluster."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import replace
 
+from fournines import layers
 from fournines.blueprint import replies
 from fournines.blueprint.operation import Work
 from fournines.blueprint.predicate import Fact
@@ -13,7 +14,6 @@ from fournines.blueprint.requests import JsonValue, Run, UnitFacts
 from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import Gate, On, Step
 from fournines.errors import LabError
-from fournines.layers import LAYERS
 from fournines.layers.common.departure import Departure
 from fournines.layers.common.layer import Site, lifecycles
 from fournines.layers.common.lifecycle import Stop
@@ -23,7 +23,11 @@ from fournines.operations.nodes import roster
 from fournines.operations.operation import Context
 
 _HOST_NAME = "members.host name"
-_STOP_S = 600.0
+_STOP_S, _STOP_ALL_S = 600.0, 1800.0
+# systemctl fails for the units that a node lacks, and does not wait for those that are part of a target.
+_STOP_ACTIVE = ('units=$(systemctl list-units --plain --no-legend "$@" | cut -d" " -f1); '
+                '[ -z "$units" ] || systemctl stop $units || exit; '
+                'while systemctl list-jobs --no-legend | grep -qw stop; do sleep 0.5; done')
 # One transaction, so that systemd stops the units in the order of a shutdown. Other units start some of them
 # even if they are disabled, so they are masked too. That fails for a unit file in /etc.
 # Init scripts are skipped: update-rc.d fails on one that was never enabled, and then no unit is disabled.
@@ -66,18 +70,41 @@ def stop_services(site: Site, departure: Departure) -> Work:
     return work
 
 
+def stop_all(site: Site, nodes: tuple[str, ...]) -> Work:
+    """For a shutdown. The layers stop in the reverse order of their start, and start again at boot."""
+    work = Work()
+    for layer, _, units in _layers(site):
+        probe = Probe(f"{layer}.active", dict.fromkeys(nodes, UnitFacts(units)), _parse_active)
+        stopped = Fact(probe.name, desired=())
+        request = Run(("sh", "-c", _STOP_ACTIVE, "sh", *units), timeout_s=_STOP_ALL_S)
+        step = Step(f"{layer}: stop the services", On.EACH, dict.fromkeys(nodes, (request,)),
+                    "what uses them has stopped", unless=stopped)
+        work = work.then(Work((step,), (probe,)))
+    return work
+
+
+def _parse_active(reply: JsonValue) -> tuple[str, ...]:
+    return tuple(name for name, unit in replies.units(reply).items() if not unit.is_stopped)
+
+
+def _layers(site: Site) -> Iterator[tuple[str, Stop, tuple[str, ...]]]:
+    """Each layer that has units to stop, the last first."""
+    stops = {name: life.stop for name, life in lifecycles(site.cluster, layers.LAYERS).items()}
+    for layer in reversed(layers.LAYERS):
+        if isinstance(stop := stops.get(layer.name), Stop):
+            units = tuple(each.unit for each in layer.contribute(site).services if each.unit not in stop.keep)
+            if units:
+                yield layer.name, stop, units
+
+
 def _groups(site: Site) -> Iterator[tuple[str, tuple[str, ...]]]:
-    stops = {name: life.stop for name, life in lifecycles(site.cluster, LAYERS).items()
-             if isinstance(life.stop, Stop)}
-    for stop in stops.values():
+    found = list(_layers(site))
+    for _, stop, _ in reversed(found):
         yield from stop.first.items()
-    for layer in reversed(LAYERS):
-        if layer.name in stops:
-            stop = stops[layer.name]
-            others = {*stop.keep, *(unit for units in stop.first.values() for unit in units)}
-            if units := tuple(each.unit for each in layer.contribute(site).services
-                              if each.unit not in others):
-                yield f"{layer.name}: stop the services", units
+    for layer, stop, units in found:
+        first = {unit for each in stop.first.values() for unit in each}
+        if others := tuple(unit for unit in units if unit not in first):
+            yield f"{layer}: stop the services", others
 
 
 def _parse_host_name(reply: JsonValue) -> str:
