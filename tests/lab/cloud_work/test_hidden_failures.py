@@ -10,7 +10,7 @@ from contextlib import ExitStack, contextmanager
 import pytest
 
 from fournines.layers.host import daemons
-from fournines.layers.rabbitmq.artifacts import WATCHDOG_QUESTION, WATCHDOG_UNIT
+from fournines.layers.rabbitmq.artifacts import WATCHDOG_QUERIES, WATCHDOG_UNIT
 from fournines.on_node.lib.daemon import CANNOT_QUERY, PATIENCE_S
 from lab.cloud import openstack
 from lab.cloud_work.tenant import sql
@@ -62,7 +62,7 @@ def test_an_instance_is_active_only_when_its_port_is_up(plane: ControlPlane) -> 
 
 def test_verify_names_a_broker_watchdog_whose_query_fails(plane: ControlPlane) -> None:
     def rename(old: str, new: str) -> None:
-        on(plane.lab, "ctl2", "sed", "-i", f"s/{old}/{new}/", WATCHDOG_QUESTION)
+        on(plane.lab, "ctl2", "sed", "-i", f"s/{old}/{new}/", WATCHDOG_QUERIES[0])
         on(plane.lab, "ctl2", "systemctl", "restart", WATCHDOG_UNIT)
 
     def status_text() -> str:

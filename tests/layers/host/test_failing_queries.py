@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import os
 import shutil
 import socket
@@ -11,9 +12,10 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
+import aio_pika
 import pytest
 
-from drills.servers import RABBITMQ, listens, rabbitmq, until
+from drills.servers import PASSWORD, RABBITMQ, listens, rabbitmq, until
 from fournines.blueprint.snapshot import Snapshot
 from fournines.layers.host import daemons
 from fournines.on_node.lib import daemon
@@ -119,6 +121,40 @@ def test_the_broker_watchdog_reports_no_failure_of_a_working_broker(systemd: Sys
         until(lambda: broker_guard.ask(address, status).is_complete, "the broker serves")
         broker_guard.sweep(address, status)
         assert broker_guard.take_turn(address)
+    assert systemd.told() == []
+
+
+# What RabbitMQ does with a quorum queue that it could not create in time. Version 4 takes the queue itself.
+ROLL_BACK = """Name = rabbit_misc:r(<<"drills">>, queue, <<"lost">>),
+{ok, Queue} = rabbit_amqqueue:lookup(Name),
+rabbit_amqqueue:internal_delete(case rabbit_misc:version() of "3." ++ _ -> Name; _ -> Queue end, <<"test">>)."""
+
+
+@pytest.mark.root
+def test_the_broker_watchdog_closes_only_a_consumer_whose_queue_is_gone(systemd: Systemd, home: Path) -> None:
+    status = UnitStatus(patience_s=0)
+
+    async def closed_after_each_run(port: int, address: str) -> list[list[bool]]:
+        url, connections, seen = f"amqp://drills:{PASSWORD}@127.0.0.1:{port}/drills", [], []
+        for name in ("kept", "lost"):
+            connections.append(await aio_pika.connect(url))
+            channel = await connections[-1].channel()
+            queue = await channel.declare_queue(name, durable=True, arguments={"x-queue-type": "quorum"})
+            await queue.consume(aio_pika.IncomingMessage.ack)
+        broker_guard.evaluate(address, ROLL_BACK)
+        for _ in range(2):
+            broker_guard.close_lost_consumers(address, status)
+            await asyncio.sleep(2)
+            seen.append([each.transport.connection.is_closed for each in connections])
+        for each in connections:
+            await each.close()
+        return seen
+
+    with rabbitmq(home) as broker:
+        shutil.chown(home / ".erlang.cookie", "rabbitmq")
+        address = f"127.0.0.1:{broker.env['RABBITMQ_DIST_PORT']}"
+        until(lambda: broker_guard.ask(address, status).is_complete, "the broker serves")
+        assert asyncio.run(closed_after_each_run(broker.port, address)) == [[False, False], [False, True]]
     assert systemd.told() == []
 
 

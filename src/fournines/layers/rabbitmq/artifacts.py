@@ -38,8 +38,8 @@ TELL_LEADERS = "/usr/lib/fournines/rabbitmq_leaders.erl"   # clustered brokers o
 EPMD_FILES = (EPMD_DROP_IN,)
 WATCHDOG_UNIT, WATCHDOG = "fournines-broker-guard.service", "/usr/lib/fournines/broker_guard.py"
 WATCHDOG_UNIT_FILE = f"/etc/systemd/system/{WATCHDOG_UNIT}"
-WATCHDOG_QUESTION = "/usr/lib/fournines/broker_guard.erl"
-WATCHDOG_FILES = (WATCHDOG_UNIT_FILE, WATCHDOG, WATCHDOG_QUESTION)
+WATCHDOG_QUERIES = ("/usr/lib/fournines/broker_guard.erl", "/usr/lib/fournines/lost_consumers.erl")
+WATCHDOG_FILES = (WATCHDOG_UNIT_FILE, WATCHDOG, *WATCHDOG_QUERIES)
 IDENTITY = tls.Identity("/etc/rabbitmq/tls", group="rabbitmq", combined=True)
 DISTRIBUTION_TLS = "/etc/rabbitmq/inter_node_tls.config"
 RELAY_UNIT, RELAY_PORT = "fournines-erl-call-relay.service", 25671
@@ -102,7 +102,7 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
         NodeFile(EPMD_DROP_IN, systemd.emit(_epmd_drop_in(node)).encode()),
         _watchdog_unit(site, node),
         script("rabbitmq", WATCHDOG),
-        script("rabbitmq", WATCHDOG_QUESTION, 0o644),
+        *(script("rabbitmq", path, 0o644) for path in WATCHDOG_QUERIES),
         *(_tls_files(site, node) if site.cluster.tls.backends else ()),
     )
 

@@ -33,7 +33,11 @@ Half-deleted queues. An unused reply or fanout queue expires after 30 minutes. I
 queue's record can outlast its replicas, and stays down for good. Once all brokers serve, the first
 deletes it.
 
-Installed as /usr/lib/fournines/broker_guard.py, beside broker_guard.erl. Standard library only.
+Lost consumers. A busy broker may take too long to create a quorum queue, and then deletes it again. A client
+that has reconnected meanwhile and consumes from it is not told, and never gets a reply again. Its connection
+is closed, so that it declares the queue anew.
+
+Installed as /usr/lib/fournines/broker_guard.py, beside its Erlang files. Standard library only.
 """
 
 from __future__ import annotations
@@ -51,7 +55,7 @@ from fournines.on_node.lib import commands, daemon, files
 from fournines.on_node.lib.daemon import UnitStatus, log
 
 UNIT = "rabbitmq-server.service"
-STATE, QUEUES = "the broker's state", "the broker's queues"
+STATE, QUEUES, CONSUMERS = "the broker's state", "the broker's queues", "the broker's consumers"
 KILL = ("kill", "--signal=KILL", "--kill-who=all")
 CONFIRMATIONS = 2   # a single poll may come just before a minority pauses or the others reconnect
 SOONER = 1 / 3   # of the interval, while publishers are blocked: two full polls exceed the recovery target
@@ -64,6 +68,7 @@ DATA = Path(HOME, "mnesia")
 SHORT = Path("/run/fournines-broker-short-of-disk")   # exists while stopped; holds the bytes needed
 ROOM = 1.1   # times the disk reserve, because a start also writes
 QUESTION = Path(__file__).with_suffix(".erl").read_text(encoding="utf-8")
+LOST_CONSUMERS = Path(__file__).with_name("lost_consumers.erl").read_text(encoding="utf-8")
 # A stopping broker keeps serving for seconds. So a broker marks itself first and then queries the others: if
 # two do so at once, at least one sees the other's mark. The mark disappears with the VM.
 TURN = """
@@ -204,16 +209,27 @@ def ask(address: str, status: UnitStatus) -> Answer:
     return answer
 
 
+def _queues(address: str, status: UnitStatus, subject: str, expressions: str) -> list[str]:
+    """The names that the expressions print."""
+    try:
+        queues = evaluate(address, expressions).split()
+    except NoAnswer as error:
+        status.failed(subject, error, UNIT)
+        return []
+    status.answered(subject)
+    return queues
+
+
 def sweep(address: str, status: UnitStatus) -> None:
     """Delete the half-deleted queues."""
-    try:
-        queues = evaluate(address, SWEEP).split()
-    except NoAnswer as error:
-        status.failed(QUEUES, error, UNIT)
-        return
-    status.answered(QUEUES)
-    for queue in queues:
+    for queue in _queues(address, status, QUEUES, SWEEP):
         log.warning(f"the unused queue {queue} is down: deleting it")
+
+
+def close_lost_consumers(address: str, status: UnitStatus) -> None:
+    """Of this broker's clients."""
+    for queue in _queues(address, status, CONSUMERS, LOST_CONSUMERS):
+        log.warning(f"the queue {queue} no longer exists: closing the connection of its consumer")
 
 
 def take_turn(address: str) -> bool:
@@ -342,7 +358,6 @@ class Watchdog:
         watch, answer = self._watch, ask(self._address, self._status)
         reason = watch.restart_reason(answer, time.monotonic())
         gracefully = reason is Reason.WAS_PARTITIONED
-        is_sweeper = answer.is_complete and watch.broker == watch.brokers[0]
         if answer.blocks_publishers and answer.disk_needed:
             log.error(f"this broker has the only disk alarm, which blocks all publishers: {DATA} has less "
                       f"than {answer.disk_needed // 10**6} MB free: stopping it until there is space")
@@ -354,9 +369,11 @@ class Watchdog:
             log.warning(f"this broker {reason.value}: restarting it. It reaches {reached}")
             restart(gracefully=gracefully)
             self._watch = Watch(watch.broker, watch.brokers)
-        elif is_sweeper and time.monotonic() - self._swept_at_s >= SWEEP_S:
+        elif answer.is_complete and time.monotonic() - self._swept_at_s >= SWEEP_S:
             self._swept_at_s = time.monotonic()
-            sweep(self._address, self._status)
+            close_lost_consumers(self._address, self._status)
+            if watch.broker == watch.brokers[0]:
+                sweep(self._address, self._status)
         return self._poll_s * (SOONER if answer.memory_alarm and self._watch.bad_polls else 1)
 
 
