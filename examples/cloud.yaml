@@ -46,3 +46,4 @@ layers:
     workers: 1                  # lab
   compute:
     hypervisor: qemu            # lab
+  # lab; real hosts write monitoring: {}

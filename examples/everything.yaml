@@ -76,3 +76,4 @@ layers:
     notifications: true         # Ceilometer reads them
   compute: {consoles: [novnc, spice]}
   instances: {recover: true}    # restart the instances of a failed compute on the other
+  monitoring: {webhooks: ["https://alerts.example.org/hook"]}

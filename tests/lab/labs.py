@@ -167,6 +167,9 @@ layers:
     # It is named as the lab cloud, so that with KEEP_LAB it can be grown from that one.
     "size": Recipe(_CLOUD, {"cluster: cloud": "cluster: cloudtest", "172.24.4.100-": "172.24.4.30-",
                             "    hypervisor: qemu": "    simulated: 50\n    hypervisor: qemu"}),
+    "monitoring": Recipe(_CLOUD, {"cluster: cloud": "cluster: cloudtest",
+                                  "  # lab; real hosts write monitoring: {}":
+                                  '  monitoring: {webhooks: ["http://192.168.52.254:9095/"]}'}),
     "production": Recipe(EXAMPLES / "production-lab.yaml",
                          {"cluster: production-lab": "cluster: productiontest"}, healthy_within_s=1800.0),
     "quotas": Recipe(OWN_FILES / "quotas.yaml"),

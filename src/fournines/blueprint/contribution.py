@@ -126,6 +126,21 @@ class RbdClient:
 
 
 @dataclass(frozen=True, slots=True)
+class MetricsEndpoint:
+    """Metrics in Prometheus's format, which the layer monitoring scrapes."""
+
+    job: str
+    addresses: Mapping[str, str]
+    """By node: the address at which it reaches its own, without TLS."""
+    port: int
+    path: str = "/metrics"
+    keep: str = ""
+    """A regular expression for the names of the metrics to store, if not all."""
+    is_urgent: bool = False
+    """An outage shows in them, so they are scraped more often."""
+
+
+@dataclass(frozen=True, slots=True)
 class Exchange:
     """Phase one: what a layer needs others to provide."""
 
@@ -146,6 +161,7 @@ class Exchange:
     """Steps that must succeed before Pacemaker starts. On a new node it would at once use the disks of the
     resources that it already has."""
     rbd_clients: tuple[RbdClient, ...] = ()
+    metrics_endpoints: tuple[MetricsEndpoint, ...] = ()
     ports: tuple[Port, ...] = ()
     """The ports of all layers. The engine collects them from ``Layer.ports``."""
     datasets: tuple[Dataset, ...] = ()

@@ -88,6 +88,7 @@ class Packages:
     xfs: Names = ("xfsprogs",)
     spice: Names = ()   # a SPICE server, if QEMU's package has none
     ext4: Names = ("e2fsprogs",)
+    monitoring: Names = ()   # each is named as its program; none if they are too old
 
 
 @dataclass(frozen=True, slots=True)

@@ -71,7 +71,8 @@ class Platform:
             system.os_release, release.name, release.oslo_messaging, system.rabbitmq,
             system.mariadb, system.haproxy, system.layout, system.patches | release.patches,
             release.unsupported_layers, release.successors, self._supported(cloud),
-            {"backup": has.backup, **system.lab_if_named}, system.fence_base, system.fence_agents, has.spice)
+            {"backup": has.backup, "monitoring": has.monitoring, **system.lab_if_named},
+            system.fence_base, system.fence_agents, has.spice)
 
     def _supported(self, by_layer: Mapping[str, Names]) -> dict[str, Names]:
         return {layer: names for layer, names in by_layer.items()

@@ -16,6 +16,7 @@ from fournines.layers import (
     linuxbridge,
     mariadb,
     memcached,
+    monitoring,
     nftables,
     nova_compute,
     openstack,
@@ -32,7 +33,8 @@ from fournines.layers.common.layer import Layer
 LAYERS: Final[tuple[Layer, ...]] = (
     nftables.LAYER, host.LAYER, pacemaker.LAYER, drbd.LAYER, san.LAYER, mariadb.LAYER, rabbitmq.LAYER,
     memcached.LAYER, glusterfs.LAYER, ceph.LAYER, swift.LAYER, etcd.LAYER, ovn.LAYER, haproxy.LAYER,
-    openstack.LAYER, linuxbridge.LAYER, nova_compute.LAYER, pacemaker_remote.LAYER, backup.LAYER)
+    openstack.LAYER, linuxbridge.LAYER, nova_compute.LAYER, pacemaker_remote.LAYER, backup.LAYER,
+    monitoring.LAYER)
 
 # Each layer's settings in the cluster file.
 SPECS: Final[Mapping[str, type]] = {layer.name: layer.spec for layer in LAYERS}

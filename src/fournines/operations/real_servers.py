@@ -6,7 +6,7 @@ import re
 
 TODO = "# TODO: "
 # Examples mark a lab's setting with "# lab", and may go on with what takes its place.
-_REPLACED = re.compile(r"(?m)^( *)\w.*# lab; real hosts write (.*)$")
+_REPLACED = re.compile(r"(?m)^( *)(?:\w.*)?# lab; real hosts write (.*)$")
 _DROPPED = re.compile(r"(?m)^.*# lab(:.*)?\n|, (quotas|scratch): false")
 _EMPTIED = re.compile(r"(?m)^(  \w+:)\n(?!    )")
 _TO_FILL_IN = {
@@ -16,6 +16,7 @@ _TO_FILL_IN = {
     r" +(ceph: \{|swift: \{)?devices:": "name the blank disks",
     r" +(ovn: \{)?floating_range:": "write the floating IPs of your external network",
     r" +backup: \{directory:": "mount a network file system there on every controller, or set copy instead",
+    r" +monitoring:": "write where alerts go: mail or webhooks",
     r" +(resources|volumes):": "name the disks of these volumes",
     r" +(membership: \{)?fencing: lab": "list your fence devices, because lab works only in a lab",
 }

@@ -21,7 +21,7 @@ def firewall_errors(cluster: Cluster) -> Iterator[Problem]:
         "api_clients": "the cluster has no APIs" if "api" not in layers
         else "" if cluster.vips and cluster.public_vip else "the APIs have one VIP, which anyone may reach",
         "metrics_clients": "" if cluster.specs.loadbalancer.metrics or cluster.specs.messaging.metrics
-        else "neither loadbalancer nor messaging has metrics: true",
+        or "monitoring" in layers else "neither loadbalancer nor messaging has metrics: true",
     }
     clients = _client_lists(cluster)
     for name, reason in unused.items():

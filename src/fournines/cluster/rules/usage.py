@@ -54,7 +54,7 @@ def usage_warnings(cluster: Cluster) -> Iterator[Finding]:
                 *hardware_risks(cluster), *config_warnings(cluster), *value_warnings(cluster),
                 *capacity_risks(cluster), *bridged_logins(cluster), *wheel_warnings(cluster),
                 *options_of_pins(cluster), *name_warnings(cluster), *missing_filters(cluster),
-                *empty_groups(cluster))
+                *empty_groups(cluster), *_unsent_alerts(cluster))
     return map(as_warning, dict.fromkeys(problems))   # the members of a group have the same ones
 
 
@@ -76,6 +76,12 @@ def _mistakes(cluster: Cluster) -> Iterator[Problem]:
     if cluster.vips:
         yield from _unused_public_vip(cluster)
         yield from _ignored_vip_settings(cluster)
+
+
+def _unsent_alerts(cluster: Cluster) -> Iterator[Problem]:
+    monitoring = cluster.specs.monitoring
+    if "monitoring" in cluster.layers and not (monitoring.mail or monitoring.webhooks):
+        yield Problem(("layers", "monitoring"), "alerts reach no one", "write mail or webhooks")
 
 
 def _hidden_brick(cluster: Cluster) -> Iterator[Problem]:

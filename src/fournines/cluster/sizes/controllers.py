@@ -9,6 +9,7 @@ from fournines.cluster.topology import Cluster
 
 _MONITOR_MB = 3072   # with its manager
 _BROKER_MB = 2048
+_PROMETHEUS_MB = 1024   # with Alertmanager and the exporters
 _SMALL_DAEMONS_MB = 1024   # HAProxy, etcd, OVN's databases, and MariaDB without its caches
 _WORKER_MB = 512   # the processes that one of ``workers`` adds to one service
 
@@ -89,4 +90,5 @@ def _memory_mb(cluster: Cluster, value_of: Callable[[Size], int]) -> int:
     broker_mb = cluster.specs.messaging.memory_limit_mb or _BROKER_MB
     workers_mb = len(cluster.specs.api.services) * value_of(WORKERS) * _WORKER_MB
     monitor_mb = _MONITOR_MB if cluster.has_own_ceph else 0
-    return _SMALL_DAEMONS_MB + caches_mb + broker_mb + workers_mb + monitor_mb
+    prometheus_mb = _PROMETHEUS_MB if "monitoring" in cluster.layers else 0
+    return _SMALL_DAEMONS_MB + caches_mb + broker_mb + workers_mb + monitor_mb + prometheus_mb

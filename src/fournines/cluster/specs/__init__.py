@@ -172,6 +172,12 @@ class Messaging:
 
 
 @dataclass(frozen=True, slots=True)
+class Monitoring:
+    mail: object = None
+    webhooks: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
 class Network:
     pattern: str = ""
 
@@ -225,6 +231,7 @@ class Specs:
         self.loadbalancer = of("loadbalancer", Loadbalancer())
         self.membership = of("membership", Membership())
         self.messaging = of("messaging", Messaging())
+        self.monitoring = of("monitoring", Monitoring())
         self.network = of("network", Network())
         self.ovn = of("ovn", Ovn())
         self.san = of("san", San())

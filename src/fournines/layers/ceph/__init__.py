@@ -24,6 +24,7 @@ from fournines.layers.ceph import (
     external,
     health,
     lost_osds,
+    metrics,
     ports,
     procedures,
     topology,
@@ -61,7 +62,7 @@ def exchange(cluster: Cluster, timers: Timers) -> Exchange:
     disks = {node.name: tuple(Disk(path, _LAB_DISK_MIB)
                               for path in (*spec.devices_of(node.name), *spec.db_devices_of(node.name)))
              for node in cluster.with_role(STORAGE)}
-    return Exchange(rbd_clients=spec.clients,
+    return Exchange(rbd_clients=spec.clients, metrics_endpoints=metrics.endpoints(cluster),
                     hardware=tuple(Hardware(node, ("sd_mod",), own) for node, own in disks.items() if own))
 
 
@@ -115,7 +116,8 @@ def contribute(site: Site) -> Contribution:
                 *checks.probes(ceph), *lost_osds.probes(ceph, joining)),
         invariants=(*health.invariants(ceph, pools, usable), *checks.invariants(ceph),
                     *device_classes.invariants(ceph), trees.invariant(ceph)),
-        members=health.members(ceph), storage=(partial(checks.report, ceph),))
+        members=health.members(ceph), storage=(partial(checks.report, ceph),)
+    ).plus(metrics.contribution(site.cluster, ceph))
 
 
 def _users(site: Site, clients: Sequence[RbdClient]) -> tuple[str, Predicate]:

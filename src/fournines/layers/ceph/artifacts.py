@@ -14,6 +14,7 @@ from fournines.formats import systemd
 from fournines.formats.document import Scalar, notice, text_of, writable
 from fournines.layers.ceph import trees, users
 from fournines.layers.ceph.topology import MIN_SIZE, REPLICAS, Topology
+from fournines.layers.common import backends
 from fournines.layers.common.layer import Site
 
 CONFIG = "/etc/ceph/ceph.conf"
@@ -45,11 +46,15 @@ _LAB: Options = {
     "osd_op_num_threads_per_shard": 2,
     "osd_recovery_sleep_hdd": 0,
     "ms_async_op_threads": 1,
-    # A manager imports every installed module, even a disabled one, unless it is listed here.
-    "mgr_disabled_modules": "alerts influx insights localpool mirroring nfs osd_perf_query osd_support "
-                            "prometheus restful selftest snap_schedule stats telegraf "
-                            "test_orchestrator zabbix",
 }
+_UNUSED_MODULES = ("alerts influx insights localpool mirroring nfs osd_perf_query osd_support prometheus "
+                   "restful selftest snap_schedule stats telegraf test_orchestrator zabbix")
+
+
+def _lab_options(cluster: Cluster) -> Options:
+    """A manager imports every installed module, even a disabled one, unless it is listed."""
+    unused = _UNUSED_MODULES.replace(" prometheus", "") if backends.is_monitored(cluster) else _UNUSED_MODULES
+    return {**_LAB, "mgr_disabled_modules": unused}
 
 
 def monitor_addresses(node: Node, network: str = "management") -> str:
@@ -78,7 +83,7 @@ def config(cluster: Cluster, ceph: Topology, node: Node) -> str:
         is_small = ceph.spec.file_bytes_of(node.name) if node.name in ceph.osds else ceph.has_files
         shared |= {"public_network": _subnets(cluster, network), **timers,
                    "osd_pool_default_size": REPLICAS, "osd_pool_default_min_size": MIN_SIZE,
-                   **(_SHARED_DISK if ceph.has_files else {}), **(_LAB if is_small else {})}
+                   **(_SHARED_DISK if ceph.has_files else {}), **(_lab_options(cluster) if is_small else {})}
     if node.name in ceph.monitors:
         sections["mon"] = {
             **public, "auth_allow_insecure_global_id_reclaim": False,

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from fournines.blueprint.contribution import Exchange
-from fournines.blueprint.ports import Port, Source
+from fournines.blueprint.ports import LOOPBACK, Port, Source
 from fournines.cluster.topology import STORAGE, Cluster
-from fournines.layers.ceph import topology
+from fournines.layers.ceph import metrics, topology
 from fournines.layers.ceph.spec import CephSpec
 
 _SECURE = "secure mode"
@@ -28,6 +28,8 @@ def ports(cluster: Cluster, requests: Exchange) -> Iterator[Port]:
     servers = (*monitors, *(node for node in storage if node not in monitors))
     yield Port(_FIRST, "Ceph OSDs and manager", servers, spec.public_network, clients, "cephx", _SECURE,
                last=_LAST)
+    if metrics.endpoints(cluster):
+        yield Port(metrics.PORT, "Ceph metrics", monitors, LOOPBACK, ())
     if "replication" in cluster.networks:
         yield Port(_FIRST, "Ceph OSD replication", storage, "replication", (Source.STORAGE,), "cephx",
                    _SECURE, last=_LAST)

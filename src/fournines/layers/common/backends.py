@@ -33,9 +33,23 @@ CONSOLE_PAGE, SPICE_PAGE = "/vnc_lite.html", "/spice_auto.html"
 METADATA_SECRET = "api.nova.metadata"  # noqa: S105 - its name in the secret store
 IMAGES_POOL, VOLUMES_POOL, DISKS_POOL = "images", "volumes", "vms"
 CEPH_CONFIG = "/etc/ceph/ceph.conf"
+LOOPBACK = "127.0.0.1"
+SQL_SOCKET = "/run/mysqld/mysqld.sock"
+SQL_HEALTH_ACCOUNT = "fournines-health"
+"""Both a system user and an SQL account on each member of Galera, as unix_socket requires."""
 
 _MOST_RAFT_MEMBERS = 5
 _OVN_TLS_OFFSET = 10000
+
+
+def is_monitored(cluster: Cluster) -> bool:
+    """Whether the layers must provide their metrics."""
+    return "monitoring" in cluster.layers
+
+
+def metrics_address(node: Node, *, for_clients: bool) -> str:
+    """Where an engine serves its metrics. The layer monitoring needs only loopback."""
+    return str(node.management) if for_clients else LOOPBACK
 
 
 def uses_tls(cluster: Cluster) -> bool:

@@ -1,7 +1,7 @@
 """Certificates on the nodes: the secrets behind them, and how a layer installs and reloads them.
 
 Only controllers have a certificate from the cluster's CA, so a program that trusts just that one admits only
-them. The other nodes' chassis have a second CA, and QEMU has a third.
+them. The other nodes' chassis have a second CA, QEMU has a third, and monitoring a fourth.
 """
 
 from __future__ import annotations
@@ -29,7 +29,9 @@ CA = f"{DIRECTORY}/ca.pem"
 STAGE_FILE = f"{DIRECTORY}/stage"
 """The stages of the APIs and of the back ends that were last applied."""
 CHASSIS_AUTHORITY, QEMU_AUTHORITY = f"{TLS_AUTHORITY}.chassis", f"{TLS_AUTHORITY}.qemu"
-_HOLDERS = {TLS_AUTHORITY: "node", CHASSIS_AUTHORITY: "chassis", QEMU_AUTHORITY: "qemu"}
+METRICS_AUTHORITY = f"{TLS_AUTHORITY}.metrics"
+_HOLDERS = {TLS_AUTHORITY: "node", CHASSIS_AUTHORITY: "chassis", QEMU_AUTHORITY: "qemu",
+            METRICS_AUTHORITY: "metrics"}
 _LOADED = "/var/lib/fournines/certificates"
 _USES_CA = re.compile(rb"/ca\.pem|https://[^/\s]+:\d")
 _BACKEND_PORT_OFFSET = 10000
@@ -53,7 +55,7 @@ def endpoint_path(name: str) -> str:
 
 
 def needs(cluster: Cluster) -> Iterator[SecretNeed]:
-    """The CAs, and a certificate for each controller, endpoint, other chassis and QEMU."""
+    """The CAs, and a certificate for each controller, endpoint, other chassis, QEMU and monitored node."""
     if not cluster.tls.apis:
         return
     yield SecretNeed(TLS_AUTHORITY, SecretKind.TLS_AUTHORITY, cluster.name)
@@ -66,6 +68,10 @@ def needs(cluster: Cluster) -> Iterator[SecretNeed]:
         yield SecretNeed(QEMU_AUTHORITY, SecretKind.TLS_AUTHORITY, cluster.name)
         yield from (_need(QEMU_AUTHORITY, node, (*node.names, *map(str, node.addresses.values())))
                     for node in cluster.with_role(COMPUTE))
+    if cluster.tls.backends and "monitoring" in cluster.layers:
+        yield SecretNeed(METRICS_AUTHORITY, SecretKind.TLS_AUTHORITY, cluster.name)
+        yield from (_need(METRICS_AUTHORITY, node, (*node.names, str(node.management)))
+                    for node in cluster.nodes)
     for name, vip in endpoints(cluster).items():
         own = cluster.tls.own.get(name)
         if own is None:

@@ -13,6 +13,7 @@ from fournines.layers.haproxy import (
     artifacts,
     health,
     maintenance,
+    metrics,
     ports,
     procedures,
     tls_config,
@@ -22,7 +23,7 @@ from fournines.layers.haproxy.spec import LoadbalancerSpec
 
 
 def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
-    return Exchange()
+    return Exchange(metrics_endpoints=(metrics.endpoint(cluster),))
 
 
 def _contribute(site: Site) -> Contribution:

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from fournines.blueprint.contribution import Exchange
 from fournines.blueprint.ports import LOOPBACK, Port, Source, replication
 from fournines.cluster.topology import Cluster
-from fournines.layers.common import tls
+from fournines.layers.common import backends, tls
 from fournines.layers.haproxy import alive, haproxy_config, metrics, vrrp_quorum
 
 
@@ -21,9 +21,11 @@ def ports(cluster: Cluster, requests: Exchange) -> Iterator[Port]:
     yield Port(haproxy_config.PEERS_PORT, "HAProxy peers", nodes, replication(cluster), peers)
     yield Port(alive.REACH_PORT, "HAProxy reachability check", nodes, "management", peers)
     yield Port(alive.ALIVE_PORT, "HAProxy health check", nodes, LOOPBACK, ())
-    if metrics.is_enabled(cluster):
+    if metrics.is_for_clients(cluster):
         yield Port(metrics.PORT, "HAProxy metrics, if enabled", nodes, "management",
                    (Source.METRICS_CLIENTS,))
+    elif backends.is_monitored(cluster):
+        yield Port(metrics.PORT, "HAProxy metrics", nodes, LOOPBACK, ())
     for listener in requests.listeners if cluster.tls.backends else ():
         if listener.mode == "http":
             yield Port(tls.backend_port(listener.port), f"{listener.name}, from other controllers", nodes,

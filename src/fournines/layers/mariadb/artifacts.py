@@ -11,6 +11,7 @@ from fournines.cluster.timers.waits import health_poll_s
 from fournines.cluster.topology import Node
 from fournines.distros import Layout
 from fournines.formats import ini, systemd
+from fournines.layers.common import backends
 from fournines.layers.common.daemon_unit import NETWORK, daemon_unit
 from fournines.layers.common.layer import Site
 from fournines.layers.mariadb import encryption
@@ -18,12 +19,12 @@ from fournines.layers.mariadb.spec import DatabaseSpec
 
 SQL_PORT, HEALTH_PORT = 3306, 9200
 GROUP_PORT, IST_PORT = 4567, 4568
-SOCKET = "/run/mysqld/mysqld.sock"
+SOCKET = backends.SQL_SOCKET
 DATADIR = "/var/lib/mysql"
 SCRIPTS, PYTHON = "/usr/lib/fournines", "/usr/bin/python3"
 SCRIPT_NAMES = ("sql_accounts.py", "galera_health.py", "galera_start.py", "galera_priority.py",
                 "mysql_data.py")
-HEALTH_ACCOUNT = "fournines-health"   # both system user and SQL account, as unix_socket requires
+HEALTH_ACCOUNT = backends.SQL_HEALTH_ACCOUNT
 SST_ACCOUNT = "fournines-sst"
 SST_SECRET = "database.sst"           # noqa: S105 - the secret's name
 

@@ -23,7 +23,8 @@ class FirewallSpec:
     Each setting is a list of further addresses or networks, such as 192.168.42.9 or 10.1.0.0/24.
     backend_clients: may use SQL, AMQP, memcached, etcd and Ceph. Drills need the host that runs them here.
     api_clients: may use the internal API endpoints, as the management network always may.
-    metrics_clients: may read the Prometheus endpoints of HAProxy and RabbitMQ.
+    metrics_clients: may query the layer monitoring's Prometheus, and read the metrics of HAProxy and
+    RabbitMQ.
     external_clients: may connect to a node through the tenants' external network. 0.0.0.0/0 is everyone."""
 
     CHANGES = _OPEN

@@ -8,7 +8,14 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from fournines.blueprint.contribution import Contribution, Exchange, Listener, SecretKind, SecretNeed
+from fournines.blueprint.contribution import (
+    Contribution,
+    Exchange,
+    Listener,
+    MetricsEndpoint,
+    SecretKind,
+    SecretNeed,
+)
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
 from fournines.layers.common import backends
@@ -26,8 +33,10 @@ def _exchange(cluster: Cluster, timers: Timers) -> Exchange:
         from fournines.layers.rabbitmq import active_passive
 
         return active_passive.exchange(cluster, timers, spec)
+    addresses = {node.name: artifacts.metrics_address(cluster, node) for node in cluster.controllers}
+    metrics = MetricsEndpoint("rabbitmq", addresses, artifacts.METRICS_PORT, keep="rabbitmq_.*")
     return Exchange(
-        listeners=_listeners(cluster) if cluster.vips else (),
+        listeners=_listeners(cluster) if cluster.vips else (), metrics_endpoints=(metrics,),
         secrets=(SecretNeed(artifacts.COOKIE_SECRET, SecretKind.ERLANG_COOKIE),
                  SecretNeed(DRILL_ACCOUNT.secret, SecretKind.PASSWORD)))
 

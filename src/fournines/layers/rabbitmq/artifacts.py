@@ -120,8 +120,18 @@ def _tls_files(site: Site, node: Node) -> tuple[NodeFile, ...]:
 
 
 def plugin_files(site: Site) -> tuple[str, ...]:
-    """The list of enabled plugins, if the cluster file asks for metrics."""
-    return (PLUGINS,) if (site.cluster.spec(MessagingSpec) or MessagingSpec()).metrics else ()
+    """The list of enabled plugins, if the brokers have metrics."""
+    return (PLUGINS,) if has_metrics(site.cluster) else ()
+
+
+def has_metrics(cluster: Cluster) -> bool:
+    """For a Prometheus of the operator's, or for the layer monitoring."""
+    return cluster.specs.messaging.metrics or backends.is_monitored(cluster)
+
+
+def metrics_address(cluster: Cluster, node: Node) -> str:
+    """Where a broker serves them."""
+    return backends.metrics_address(node, for_clients=cluster.specs.messaging.metrics)
 
 
 def patches(site: Site) -> tuple[str, ...]:
@@ -169,8 +179,8 @@ def _config(site: Site, node: Node, spec: MessagingSpec) -> rabbitmq.Document:
         "net_ticktime": round(site.timers.seconds("rabbitmq.net_ticktime")),
         "heartbeat": round(site.timers.seconds("rabbitmq.heartbeat")),
         **memory,
-        **({"prometheus.tcp.ip": str(node.management), "prometheus.tcp.port": METRICS_PORT}
-           if spec.metrics else {}),
+        **({"prometheus.tcp.ip": metrics_address(site.cluster, node), "prometheus.tcp.port": METRICS_PORT}
+           if has_metrics(site.cluster) else {}),
         "disk_free_limit.absolute": f"{spec.disk_reserve_mb}MB",
         # Every message stays in memory until this log is full, and a start replays it. Default: 512 MiB.
         "raft.wal_max_size_bytes": min(128, (spec.memory_limit_mb or 512) // 4) << 20,
@@ -222,7 +232,7 @@ def _environment(site: Site, node: Node, spec: MessagingSpec) -> environment.Doc
     return environment.document({
         "NODENAME": member(node.name),
         "ERL_EPMD_ADDRESS": node.replication,
-        **({"ENABLED_PLUGINS_FILE": PLUGINS} if spec.metrics else {}),
+        **({"ENABLED_PLUGINS_FILE": PLUGINS} if has_metrics(site.cluster) else {}),
         "SERVER_ADDITIONAL_ERL_ARGS": resolver + schedulers,
         # RabbitMQ 4 passes these through ERL_FLAGS, where Erlang removes bare quotes.
         "CTL_ERL_ARGS": resolver.replace('"', '\\"') if site.distribution.rabbitmq >= (4, 0) else resolver,

@@ -34,3 +34,5 @@ def ports(cluster: Cluster, requests: Exchange) -> Iterator[Port]:
     if spec.metrics:
         yield Port(artifacts.METRICS_PORT, "RabbitMQ metrics, if enabled", members, "management",
                    (Source.METRICS_CLIENTS,))
+    elif backends.is_monitored(cluster):
+        yield Port(artifacts.METRICS_PORT, "RabbitMQ metrics", members, LOOPBACK, ())

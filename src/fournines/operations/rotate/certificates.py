@@ -28,7 +28,7 @@ from fournines.operations.settled import pending_changes, require_settled
 
 _HEALTHY_S = 900.0
 _REPAIRING = "repairing"
-_EVERY_CA = (TLS_AUTHORITY, tls.CHASSIS_AUTHORITY, tls.QEMU_AUTHORITY)
+_EVERY_CA = (TLS_AUTHORITY, tls.CHASSIS_AUTHORITY, tls.QEMU_AUTHORITY, tls.METRICS_AUTHORITY)
 _IN_TURN = "restarting the services that use TLS on one node at a time"
 # $1: the unit, $2: restart or reload. One that was stopped on purpose stays so.
 _RESTART = 'test "$(systemctl is-active "$1")" = inactive || systemctl --no-block "$2" "$1"'
