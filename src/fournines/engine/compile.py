@@ -118,7 +118,8 @@ def exchange(cluster: Cluster, timers: Timers, layers: Sequence[Layer]) -> Excha
                                        for name in answer.before_service_resources),
         hardware=tuple(item for answer in answers for item in answer.hardware),
         before_pacemaker=tuple(name for answer in answers for name in answer.before_pacemaker),
-        rbd_clients=tuple(item for answer in answers for item in answer.rbd_clients))
+        rbd_clients=tuple(item for answer in answers for item in answer.rbd_clients),
+        metrics_endpoints=tuple(item for answer in answers for item in answer.metrics_endpoints))
     more = [need for layer in chosen(cluster, layers) if layer.secrets
             for need in layer.secrets(cluster, merged)]
     ports = [port for layer in chosen(cluster, layers) if layer.ports

@@ -51,8 +51,8 @@ def daemon(site: Site, spec: MonitoringSpec, node: Node) -> Daemon:
                      "alertmanager-cluster.yml": {**server, "tls_client_config": client_tls(PROGRAM)}}
         arguments += [f"--web.config.file={credential(PROGRAM, 'alertmanager-web.yml')}",
                       f"--cluster.tls-config={credential(PROGRAM, 'alertmanager-cluster.yml')}"]
-    return Daemon(PROGRAM, arguments, settings, is_secret=True, has_identity=True,
-                  service={"StateDirectory": "fournines-alertmanager"})
+    return Daemon(PROGRAM, arguments, {name: as_yaml(data) for name, data in settings.items()},
+                  is_secret=True, has_identity=True, service={"StateDirectory": "fournines-alertmanager"})
 
 
 def tool_files(site: Site, node: Node) -> tuple[NodeFile, NodeFile]:

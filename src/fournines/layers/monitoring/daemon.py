@@ -62,8 +62,8 @@ class Daemon:
 
     program: str
     arguments: Sequence[str]
-    settings: Mapping[str, object] = field(default_factory=dict)
-    """Its YAML files, by name."""
+    settings: Mapping[str, bytes] = field(default_factory=dict)
+    """Its files, by name."""
     is_secret: bool = False
     """They are."""
     has_identity: bool = False
@@ -77,8 +77,8 @@ class Daemon:
 
     def files(self, site: Site, node: Node) -> tuple[NodeFile, ...]:
         """All that it reads. A change of any restarts it."""
-        read = [NodeFile(f"{DIRECTORY}/{name}", as_yaml(data), 0o600 if self.is_secret else 0o644,
-                         secret=self.is_secret) for name, data in self.settings.items()]
+        read = [NodeFile(f"{DIRECTORY}/{name}", content, 0o600 if self.is_secret else 0o644,
+                         secret=self.is_secret) for name, content in self.settings.items()]
         if self.has_identity and has_tls(site):
             read += IDENTITY.files(site, node)
         unit = systemd.document({

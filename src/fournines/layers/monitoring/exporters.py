@@ -7,9 +7,10 @@ from collections.abc import Iterator
 
 from fournines.blueprint.contribution import MetricsEndpoint
 from fournines.cluster.topology import COMPUTE, Cluster, Node
+from fournines.formats.document import notice
 from fournines.layers.common import backends
 from fournines.layers.common.layer import Site
-from fournines.layers.monitoring.daemon import Daemon, client_tls, credential, has_tls
+from fournines.layers.monitoring.daemon import Daemon, as_yaml, client_tls, credential, has_tls
 
 PROXY = "prometheus-exporter-exporter"
 PROXY_PORT, BLACKBOX_PORT = 9998, 9115
@@ -40,31 +41,38 @@ def endpoints(cluster: Cluster) -> Iterator[MetricsEndpoint]:
                                   PORTS[job], is_urgent=job == "node")
 
 
-def _exporter(name: str, port: int, *arguments: str, **unit: str | bool) -> Daemon:
-    listening = f"--web.listen-address={backends.LOOPBACK}:{port}"
-    return Daemon(f"prometheus-{name}-exporter", (listening, *arguments), service=unit)
+def _exporter(name: str, port: int, *arguments: str, config: tuple[str, str, bytes] | None = None,
+              **service: str) -> Daemon:
+    """``config`` is the option that names its file, the file's name, and its content."""
+    program, settings = f"prometheus-{name}-exporter", {}
+    if config:
+        option, file, content = config
+        settings[file] = content
+        arguments = (f"{option}={credential(program, file)}", *arguments)
+    return Daemon(program, (f"--web.listen-address={backends.LOOPBACK}:{port}", *arguments), settings,
+                  service=service)
 
 
+# The health endpoint's account has no privileges, and the global status needs none.
+_MY_CNF = f"{notice()}[client]\nuser = {backends.SQL_HEALTH_ACCOUNT}\nsocket = {backends.SQL_SOCKET}\n"
+_PROBER = {"prober": "http", "http": {"valid_status_codes": _ANSWERS, "follow_redirects": False,
+                                      "preferred_ip_protocol": "ip4"}}
 DAEMONS = {
     "node": _exporter("node", PORTS["node"], "--web.disable-exporter-metrics", "--collector.disable-defaults",
                       *(f"--collector.{name}" for name in _COLLECTORS),
                       f"--collector.filesystem.fs-types-exclude={_OTHER_FILE_SYSTEMS}",
                       f"--collector.filesystem.mount-points-exclude={_OTHER_MOUNTS}",
                       f"--collector.netdev.device-exclude={_GUESTS_DEVICES}"),
-    # The health endpoint's account has no privileges, and the global status needs none.
-    "mysqld": _exporter("mysqld", PORTS["mysqld"], f"--mysqld.address=unix://{backends.SQL_SOCKET}",
-                        f"--mysqld.username={backends.SQL_HEALTH_ACCOUNT}", "--no-collect.slave_status",
+    "mysqld": _exporter("mysqld", PORTS["mysqld"], "--no-collect.slave_status",
                         "--no-collect.info_schema.innodb_cmp", "--no-collect.info_schema.innodb_cmpmem",
-                        "--no-collect.info_schema.query_response_time", User=backends.SQL_HEALTH_ACCOUNT),
+                        "--no-collect.info_schema.query_response_time",
+                        config=("--config.my-cnf", "my.cnf", _MY_CNF.encode()),
+                        User=backends.SQL_HEALTH_ACCOUNT),
     "libvirt": _exporter("libvirt", PORTS["libvirt"], "--libvirt.export-nova-metadata",
                          "--libvirt.uri=qemu+unix:///system?socket=/run/libvirt/libvirt-sock-ro"),
 }
-BLACKBOX = Daemon(
-    "prometheus-blackbox-exporter",
-    (f"--web.listen-address={backends.LOOPBACK}:{BLACKBOX_PORT}",
-     f"--config.file={credential('prometheus-blackbox-exporter', 'blackbox.yml')}"),
-    {"blackbox.yml": {"modules": {"http": {"prober": "http", "http": {
-        "valid_status_codes": _ANSWERS, "follow_redirects": False, "preferred_ip_protocol": "ip4"}}}}})
+BLACKBOX = _exporter("blackbox", BLACKBOX_PORT,
+                     config=("--config.file", "blackbox.yml", as_yaml({"modules": {"http": _PROBER}})))
 
 
 def proxy(site: Site, node: Node) -> Daemon:
@@ -81,4 +89,4 @@ def proxy(site: Site, node: Node) -> Daemon:
                      f"-web.tls.ca={own['ca_file']}", "-web.tls.verify",
                      f"-web.tls.certmatch=^({controllers})$")
     return Daemon(PROXY, (f"-config.file={credential(PROXY, 'exporters.yml')}", *listening),
-                  {"exporters.yml": {"modules": modules}}, has_identity=True)
+                  {"exporters.yml": as_yaml({"modules": modules})}, has_identity=True)

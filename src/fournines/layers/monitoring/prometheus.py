@@ -10,7 +10,15 @@ from fournines.cluster.topology import Node
 from fournines.layers.common import backends
 from fournines.layers.common.layer import Site
 from fournines.layers.monitoring import alertmanager, alerts, exporters
-from fournines.layers.monitoring.daemon import Daemon, client_tls, credential, has_tls, scheme, server_tls
+from fournines.layers.monitoring.daemon import (
+    Daemon,
+    as_yaml,
+    client_tls,
+    credential,
+    has_tls,
+    scheme,
+    server_tls,
+)
 from fournines.layers.monitoring.spec import MonitoringSpec
 
 PROGRAM, PORT = "prometheus", 9090
@@ -85,7 +93,7 @@ def daemon(site: Site, spec: MonitoringSpec, node: Node) -> Daemon:
                  f"--web.user-assets={_ASSETS}", "--storage.tsdb.path=/var/lib/fournines-prometheus",
                  f"--storage.tsdb.retention.time={spec.keep_days}d",
                  f"--storage.tsdb.retention.size={spec.keep_gib}GB")
-    settings = {"prometheus.yml": _settings(site, node), "prometheus-web.yml": web,
-                "rules.yml": alerts.rules(len(site.controllers), services)}
+    settings = {"prometheus.yml": as_yaml(_settings(site, node)), "prometheus-web.yml": as_yaml(web),
+                "rules.yml": as_yaml(alerts.rules(len(site.controllers), services))}
     return Daemon(PROGRAM, arguments, settings, has_identity=True,
                   service={"StateDirectory": "fournines-prometheus", "LimitNOFILE": 65535})
