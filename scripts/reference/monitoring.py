@@ -11,6 +11,7 @@ from ruamel.yaml import YAML
 
 from fournines.blueprint.snapshot import Gone, Snapshot
 from fournines.engine.status import status
+from fournines.layers.monitoring.alerts import ALERTS
 from fournines.report.cluster.metrics import Metrics
 from fournines.report.cluster.poll import Poll
 
@@ -25,7 +26,11 @@ def page(example: Example) -> str:
         "## Metrics", "Every metric also has the label `cluster`.",
         table(("metric", "labels", "value"), sorted(_metrics(example))),
         "## Alerts", "The rules of [alerts.yml](../../monitoring/alerts.yml).",
-        table(("alert", "severity", "after", "condition", "what to do"), alerts))
+        table(("alert", "severity", "after", "condition", "what to do"), alerts),
+        "## Alerts of the layer monitoring", "See [Monitoring](../layers/monitoring.md).",
+        table(("alert", "severity", "after", "condition", "what to do"),
+              ((code(each.name), each.severity, each.lasting, code(each.expression), each.advice)
+               for each in ALERTS)))
 
 
 def _metrics(example: Example) -> Iterator[Sequence[str]]:

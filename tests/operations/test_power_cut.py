@@ -1,4 +1,4 @@
-"""``shutdown`` and ``start`` on the fake store cluster. lab/cloud_work/test_power_cut.py has the real engines."""
+"""``shutdown`` and ``start`` on the fake store cluster."""
 
 from __future__ import annotations
 

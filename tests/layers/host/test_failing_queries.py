@@ -127,7 +127,8 @@ def test_the_broker_watchdog_reports_no_failure_of_a_working_broker(systemd: Sys
 # What RabbitMQ does with a quorum queue that it could not create in time. Version 4 takes the queue itself.
 ROLL_BACK = """Name = rabbit_misc:r(<<"drills">>, queue, <<"lost">>),
 {ok, Queue} = rabbit_amqqueue:lookup(Name),
-rabbit_amqqueue:internal_delete(case rabbit_misc:version() of "3." ++ _ -> Name; _ -> Queue end, <<"test">>)."""
+Either = case rabbit_misc:version() of "3." ++ _ -> Name; _ -> Queue end,
+rabbit_amqqueue:internal_delete(Either, <<"test">>)."""
 
 
 @pytest.mark.root
