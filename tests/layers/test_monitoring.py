@@ -18,7 +18,8 @@ MAIL = "to: [a@example.org], sender: b@example.org"
 
 def opened(folder: Path, settings: str, example: str = "three-controllers"):
     text = (EXAMPLES / f"{example}.yaml").read_text()
-    (folder / "cluster.yaml").write_text(text.replace("\nlayers:\n", f"\nlayers:\n  monitoring: {settings}\n"))
+    layers = f"\nlayers:\n  monitoring: {settings}\n"
+    (folder / "cluster.yaml").write_text(text.replace("\nlayers:\n", layers))
     return open_cluster(folder / "cluster.yaml")
 
 

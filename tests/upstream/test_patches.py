@@ -8,7 +8,8 @@ from fournines.distros import Patch
 from fournines.layers.openstack.services import designate
 
 COVERS = ("on_node/nova_compute/nova_compute.py", "on_node/openstack/ceilometer_polling.py",
-          "on_node/openstack/octavia_providers.py", "on_node/openstack/designate_central.py")
+          "on_node/openstack/octavia_providers.py", "on_node/openstack/designate_central.py",
+          "on_node/openstack/nova_hostnames.py")
 NOVA = """
 import os, threading
 os.environ["OS_NOVA_DISABLE_EVENTLET_PATCHING"] = "false"
@@ -87,6 +88,25 @@ def test_a_patch_removes_its_fault(sandbox, patch, program, ours, stock, fault):
     outcomes = [sandbox.python(program.format(module=module)).split()[-1]
                 for module in (stock, f"fournines.on_node.{ours}")]
     assert outcomes == [fault, "works"]
+
+
+HOSTNAMES = """
+import os, sys
+sys.argv = ["nova-api"]
+os.environ["OS_NOVA_CONFIG_FILES"] = f"{{sys.prefix}}/etc/nova/api-paste.ini;nova.conf"
+import {module}
+from nova import utils
+from neutron_lib.api.validators import dns
+names = [utils.sanitize_hostname(name) for name in ("B\\xfcro 1", "Stra\\xdfe", "Web_2")]
+print("refused" if dns._validate_dns_format(names[0]) else ",".join(names), flush=True)
+os._exit(0)
+"""
+
+
+def test_neutron_accepts_the_host_name_of_a_server_with_an_accent(sandbox):
+    outcomes = [sandbox.python(HOSTNAMES.format(module=module)).split()[-1]
+                for module in ("nova.wsgi.osapi_compute", "fournines.on_node.openstack.nova_hostnames")]
+    assert outcomes == ["refused", "buro-1,strasse,web-2"]
 
 
 DESIGNATE = """

@@ -19,6 +19,7 @@ class Patch(StrEnum):
     DESIGNATE = "designate"         # on_node/openstack/designate_central.py
     NOVA_COMPUTE = "nova-compute"   # on_node/nova_compute/nova_compute.py
     NOVA_CONDUCTOR = "nova-conductor"   # on_node/openstack/nova_conductor.py
+    NOVA_HOSTNAMES = "nova-hostnames"   # on_node/openstack/nova_hostnames.py
     OCTAVIA = "octavia"             # on_node/openstack/octavia_providers.py
 
 

@@ -145,13 +145,12 @@ def tenant(plane: ControlPlane) -> Iterator[Tenant]:
             body = {"server": {"name": name, "min_count": count, **template}, "os:scheduler_hints": hints}
             return nova(member, "POST", "/servers", body)["server"]["id"]
 
-        running, stopped = boot("running"), boot("stopped")
+        running, stopped = boot(NAME), boot("stopped")
         boot("apart", 2, group=group)
         pair = nova(member, "GET", f"/os-server-groups/{group}")["server_group"]["members"]
         for server in (running, stopped, *pair):
             await_status(admin, server, "ACTIVE")
         [anti_affine] = [server for server in pair if place(admin, server)[0] == DEAD]
-        nova(member, "PUT", f"/servers/{running}", {"server": {"name": NAME}})
         for server in (running, stopped):
             if place(admin, server)[0] != DEAD:
                 move = {"os-migrateLive": {"host": DEAD, "block_migration": "auto"}}

@@ -11,7 +11,7 @@ from dataclasses import replace
 from fournines.blueprint.contribution import SecretKind, SecretNeed
 from fournines.blueprint.files import NodeFile
 from fournines.blueprint.requests import Run
-from fournines.blueprint.scripts import launcher
+from fournines.blueprint.scripts import launcher, script
 from fournines.blueprint.steps import restart_of, start_of
 from fournines.cluster import sizes
 from fournines.cluster.config.names import DEFAULT_FILTERS
@@ -49,6 +49,7 @@ API_WSGI = uwsgi.Application("nova", "nova-api", "", PORT, amqp_heartbeats=False
 METADATA_WSGI = uwsgi.Application("nova", "nova-metadata", "", backends.METADATA_PORT, amqp_heartbeats=False)
 SIMULATED_IMAGE = "51111111-1111-4111-8111-111111111111"
 _DISCOVER_HOSTS_S = 15
+_HOSTNAMES = "/usr/lib/fournines/nova_hostnames.py"
 _PROXIES = {"novnc": (CONSOLE_UNIT, "noVNC"), "spice": (SPICE_UNIT, "SPICE")}
 
 # Nova fills these templates from nova.conf, so cell mappings hold no password and follow a changed one.
@@ -70,11 +71,13 @@ def files(site: Site, node: Node) -> tuple[NodeFile, ...]:
     rpc_server = oslo.rpc_server(site, node, "nova")
     conductor = site.release.program("nova-conductor")
     claiming = (launcher("openstack", conductor),) if Patch.NOVA_CONDUCTOR in site.release.patches else ()
+    is_patched = Patch.NOVA_HOSTNAMES in site.release.patches
+    api = replace(API_WSGI, options={"import": _HOSTNAMES} if is_patched else {})
     return (
-        *claiming,
+        *claiming, *((script("openstack", _HOSTNAMES, 0o644),) if is_patched else ()),
         NodeFile(CONFIG, ini.emit(_config(site, node)).encode(), 0o640, "root", "nova", secret=True),
         *((_CONSOLES.ca_file(site),) if backends.uses_tls(site.cluster) else ()),
-        NodeFile(UWSGI, uwsgi.emit(site, node, API_WSGI)),
+        NodeFile(UWSGI, uwsgi.emit(site, node, api)),
         NodeFile(METADATA_UWSGI, uwsgi.emit(site, node, METADATA_WSGI)),
         units.unit_file(site, UNIT, "nova", "OpenStack Compute API", uwsgi.command(UWSGI, layout), port=PORT),
         units.companion_file(site, METADATA_UNIT, "nova", "OpenStack Compute metadata API",
