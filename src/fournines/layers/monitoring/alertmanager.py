@@ -59,4 +59,4 @@ def tool_files(site: Site, node: Node) -> tuple[NodeFile, NodeFile]:
     """With them root's amtool needs no options."""
     own = {"alertmanager.url": f"{scheme(site)}://{node.management}:{PORT}", "http.config.file": CLIENT}
     return (NodeFile(CLIENT, as_yaml({"tls_config": client_tls() if has_tls(site) else {}})),
-            NodeFile("/etc/amtool/config.yml", as_yaml(own)))
+            NodeFile("/etc/prometheus/amtool.yml", as_yaml(own)))
