@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 
 from fournines.layers.monitoring import alertmanager, exporters
+from fournines.layers.monitoring.alerts import NOT_SCRAPED
 from fournines.layers.monitoring.daemon import IDENTITY
 from lab.cloud import create_instance
 from lab.conftest import eventually, on
@@ -106,7 +107,7 @@ def test_the_dashboard_has_data_for_every_panel(plane: ControlPlane) -> None:
         for target in panel.get("targets", ()):
             expression = target["expr"].replace("$cluster", plane.lab.name)
             eventually(lambda each=expression: query(plane, each), f"{panel['title']} has data", 150.0)
-    assert query(plane, "up == 0 or mysql_up == 0 or libvirt_up == 0 or probe_success == 0") == []
+    assert query(plane, f"{NOT_SCRAPED} or mysql_up == 0 or libvirt_up == 0 or probe_success == 0") == []
 
 
 def test_only_controllers_read_the_exporters_and_silence_alerts(plane: ControlPlane) -> None:

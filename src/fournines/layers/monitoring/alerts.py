@@ -14,6 +14,8 @@ from string import Template
 CRITICAL, WARNING = "critical", "warning"
 NODE_DOWN, VIP_DOWN, SERVICE_DOWN = "NodeDown", "PublicVipUnreachable", "ServiceDown"
 RUNBOOK = "runbook.html"
+NOT_SCRAPED = 'up{job!="ceph"} == 0 or max by (cluster, job) (up{job="ceph"}) == 0'
+"""Only Ceph's active manager has metrics."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -97,8 +99,8 @@ ALERTS = (
           "(min by (cluster) (probe_ssl_earliest_cert_expiry) - time()) / 86400 < 21",
           'the public certificate expires in {{ $value | printf "%.0f" }} days',
           "Run fournines verify, which names the certificate and how to renew it."),
-    Alert("ExporterDown", WARNING, "15m", 'min by (cluster, node, job) (up{job!="node"}) == 0',
-          "the metrics of {{ $labels.job }} on {{ $labels.node }} cannot be read",
+    Alert("ExporterDown", WARNING, "15m", f"min by (cluster, node, job) ({NOT_SCRAPED})",
+          "the metrics of {{ $labels.job }} cannot be read",
           "Its alerts are blind meanwhile. Run fournines verify, and fournines logs --service prometheus.",
           (NODE_DOWN,)),
 )

@@ -68,8 +68,10 @@ DAEMONS = {
                         "--no-collect.info_schema.query_response_time",
                         config=("--config.my-cnf", "my.cnf", _MY_CNF.encode()),
                         User=backends.SQL_HEALTH_ACCOUNT),
+    # libvirt refuses a dynamic user, whose name it cannot look up.
     "libvirt": _exporter("libvirt", PORTS["libvirt"], "--libvirt.export-nova-metadata",
-                         "--libvirt.uri=qemu+unix:///system?socket=/run/libvirt/libvirt-sock-ro"),
+                         "--libvirt.uri=qemu+unix:///system?socket=/run/libvirt/libvirt-sock-ro",
+                         User="prometheus"),
 }
 BLACKBOX = _exporter("blackbox", BLACKBOX_PORT,
                      config=("--config.file", "blackbox.yml", as_yaml({"modules": {"http": _PROBER}})))

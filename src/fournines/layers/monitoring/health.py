@@ -14,11 +14,11 @@ from fournines.blueprint.requests import Run
 from fournines.blueprint.snapshot import Probe
 from fournines.findings import Severity
 from fournines.layers.common.layer import Site
-from fournines.layers.monitoring import alertmanager, prometheus
+from fournines.layers.monitoring import alertmanager, alerts, prometheus
 
 PROBLEMS, PEERS = "monitoring.problems", "monitoring.peers"
 PROMETHEUS_ANSWERS, ALERTMANAGER_ANSWERS = Answers(PROBLEMS), Answers(PEERS)
-_QUERY = "up == 0 or increase(alertmanager_notifications_failed_total[15m]) > 0"
+_QUERY = f"{alerts.NOT_SCRAPED} or increase(alertmanager_notifications_failed_total[15m]) > 0"
 _REMEDY = "fournines logs --service prometheus --level warning"
 
 
@@ -28,7 +28,7 @@ def parse_problems(samples: Any) -> tuple[str, ...]:
     found = set()
     for labels in (sample["metric"] for sample in samples):
         found.add(f"{labels['node']} cannot send by {labels['integration']}" if "integration" in labels
-                  else f"{labels['job']} on {labels['node']} is not scraped")
+                  else f"{labels['job']} on {labels.get('node', 'any node')} is not scraped")
     return tuple(sorted(found))
 
 
