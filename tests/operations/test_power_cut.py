@@ -60,6 +60,7 @@ def servers(boots, world) -> Servers:
 
 def test_each_layer_stops_everywhere_before_the_one_below_it(servers, capsys) -> None:
     assert (run("shutdown"), run("shutdown", "--dry-run"), servers.stopped) == (1, 2, [])
+    assert "does not answer" not in capsys.readouterr().out, "later stages are not observed"
     assert run("shutdown", "--yes") == 0
     assert servers.stopped == [FRONT_UNIT] * 3 + [STORE_UNIT] * 3 + ["power"] * 3
     assert run("shutdown", "--yes") == 1

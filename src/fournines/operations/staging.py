@@ -12,10 +12,11 @@ from fournines.engine.compile import Blueprint
 from fournines.engine.environment import wheels
 from fournines.engine.events import Event
 from fournines.engine.observe import consulted, consulted_by
-from fournines.engine.plan import Plan, PlannedStep, Wave
+from fournines.engine.plan import Plan, PlannedStep, Wave, Words
 from fournines.engine.planner import make_plan
 from fournines.engine.steps.desired_state import FILES
 from fournines.engine.steps.step_order import refuse_twice
+from fournines.engine.steps.wording import Wording
 from fournines.engine.verify import verify_one
 from fournines.errors import Refused
 from fournines.findings import Severity
@@ -59,11 +60,17 @@ async def plan_now(context: Context, blueprint: Blueprint, work: Work) -> Plan:
 def plan_ahead(context: Context, blueprint: Blueprint) -> Plan:
     """Every step, for the preview of a later stage. Today's state says nothing about what it will need."""
     plan = make_plan(blueprint, Snapshot({}, {}), context.mask)
-    preconditions = {step.name: context.mask(str(step.only_if or "")) for step in blueprint.steps}
+    wording = Wording(Snapshot({}, {}), (probe.name for probe in blueprint.probes))
+    only_ifs = {step.name: step.only_if for step in blueprint.steps}
 
     def ahead(step: PlannedStep) -> PlannedStep:
-        actions = [replace(action, reason="if it is needed then", precondition=preconditions[step.name],
-                           changes=()) for action in step.actions]
+        reason, only_if = "if it is needed then", only_ifs[step.name]
+        in_words = context.mask(wording.condition(only_if)) if only_if else ""
+        actions = []
+        for action in step.actions:
+            words = action.words and Words(reason, in_words, action.words.gate)
+            actions.append(replace(action, reason=reason, precondition=context.mask(str(only_if or "")),
+                                   changes=(), words=words, is_tentative=False))
         return replace(step, actions=tuple(actions))
 
     waves = tuple(Wave(tuple(map(ahead, wave.steps))) for wave in plan.waves)

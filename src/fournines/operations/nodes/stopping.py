@@ -12,7 +12,7 @@ from fournines.blueprint.operation import Work
 from fournines.blueprint.predicate import Fact
 from fournines.blueprint.requests import JsonValue, Run, UnitFacts
 from fournines.blueprint.snapshot import Probe
-from fournines.blueprint.steps import Gate, On, Step
+from fournines.blueprint.steps import Gate, On, Service, Step
 from fournines.errors import LabError
 from fournines.layers.common.departure import Departure
 from fournines.layers.common.layer import Site, lifecycles
@@ -73,13 +73,17 @@ def stop_services(site: Site, departure: Departure) -> Work:
 def stop_all(site: Site, nodes: tuple[str, ...]) -> Work:
     """For a shutdown. The layers stop in the reverse order of their start, and start again at boot."""
     work = Work()
-    for layer, _, units in _layers(site):
-        probe = Probe(f"{layer}.active", dict.fromkeys(nodes, UnitFacts(units)), _parse_active)
+    for layer, _, services in _layers(site):
+        units = tuple(each.unit for each in services)
+        members = {name for each in services for name in each.nodes}
+        asked = [name for name in nodes if name in members]
+        probe = Probe(f"{layer}.active", dict.fromkeys(asked, UnitFacts(units)), _parse_active)
         stopped = Fact(probe.name, desired=())
         request = Run(("sh", "-c", _STOP_ACTIVE, "sh", *units), timeout_s=_STOP_ALL_S)
-        step = Step(f"{layer}: stop the services", On.EACH, dict.fromkeys(nodes, (request,)),
+        step = Step(f"{layer}: stop the services", On.EACH, dict.fromkeys(asked, (request,)),
                     "what uses them has stopped", unless=stopped)
-        work = work.then(Work((step,), (probe,)))
+        if asked:
+            work = work.then(Work((step,), (probe,)))
     return work
 
 
@@ -87,23 +91,22 @@ def _parse_active(reply: JsonValue) -> tuple[str, ...]:
     return tuple(name for name, unit in replies.units(reply).items() if not unit.is_stopped)
 
 
-def _layers(site: Site) -> Iterator[tuple[str, Stop, tuple[str, ...]]]:
-    """Each layer that has units to stop, the last first."""
+def _layers(site: Site) -> Iterator[tuple[str, Stop, list[Service]]]:
+    """Each layer that has services to stop, the last first."""
     stops = {name: life.stop for name, life in lifecycles(site.cluster, layers.LAYERS).items()}
     for layer in reversed(layers.LAYERS):
         if isinstance(stop := stops.get(layer.name), Stop):
-            units = tuple(each.unit for each in layer.contribute(site).services if each.unit not in stop.keep)
-            if units:
-                yield layer.name, stop, units
+            if services := [each for each in layer.contribute(site).services if each.unit not in stop.keep]:
+                yield layer.name, stop, services
 
 
 def _groups(site: Site) -> Iterator[tuple[str, tuple[str, ...]]]:
     found = list(_layers(site))
     for _, stop, _ in reversed(found):
         yield from stop.first.items()
-    for layer, stop, units in found:
+    for layer, stop, services in found:
         first = {unit for each in stop.first.values() for unit in each}
-        if others := tuple(unit for unit in units if unit not in first):
+        if others := tuple(each.unit for each in services if each.unit not in first):
             yield f"{layer}: stop the services", others
 
 
