@@ -31,6 +31,7 @@ LUA_SCRIPTS = tuple(f"/usr/lib/fournines/{name}.lua"   # in the order of loading
 _PEERS = "controllers"
 _AMQP_HEADER, _AMQP_ANSWER = "414d515000000901", "^0100"   # "AMQP" 0 0 9 1; a method frame: Connection.Start
 _OLD_WORKERS_END_S = 300
+_MAXQUEUE = 1_000_000   # more than a listener admits
 # That of ``option httplog`` without the query string, which has the tokens of consoles and signed URLs.
 _HTTP_LOG = ("%ci:%cp [%tr] %ft %b/%s %TR/%Tw/%Tc/%Tr/%Ta %ST %B %CC %CS %tsc %ac/%fc/%bc/%sc/%rc %sq/%bq "
              '%hr %hs "%HM %HPO %HV"')
@@ -215,12 +216,16 @@ def _checking_backend(site: Site, listener: Listener, node: Node) -> Iterator[Li
 
 
 def _members_running(site: Site, listener: Listener, node: Node) -> Iterator[Line]:
-    """The same servers, which track the listener's health checks but ignore its agent-check weights."""
+    """The same servers, which track the listener's health checks but ignore its agent-check weights.
+
+    With ``maxqueue``, requests wait in a server's own queue. A server takes none from the backend's while the
+    one that it tracks has weight 0 (process_srv_queue in HAProxy's queue.c)."""
+    own_queues = ("maxqueue", _MAXQUEUE) if listener.at_once else ()
     yield _retry_on(listener)
     yield from tls_config.connect_timeout(site, listener)
     yield from _abort_on_close(listener)
     yield from _spread(site, listener)
-    yield ("default-server", *_maxconn(listener), *_on_failure(site.timers))
+    yield ("default-server", *_maxconn(listener), *own_queues, *_on_failure(site.timers))
     for name in listener.members:
         yield (*_server(site, listener, node, name), "track", f"{listener.name}/{name}")
 
