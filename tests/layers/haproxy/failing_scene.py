@@ -13,6 +13,7 @@ import sys
 import threading
 import time
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
@@ -20,7 +21,8 @@ from stage import Player, haproxy, listen
 
 MEMBERS = ("127.42.0.11", "127.42.0.12", "127.42.0.13")
 TOKEN = b'{"token": {"user": {"id": "u1"}, "project": {"id": "p1"}}}'
-USERS, BUG, NOTHING = "/v3/users", "/v3/bug", "/v3/nothing"
+USERS, BUG, NOTHING, SLOW = "/v3/users", "/v3/bug", "/v3/nothing", "/v3/slow"
+CROWD = 60   # more than the servers take at once
 
 Told = list[tuple[float, int, str]]
 
@@ -39,6 +41,7 @@ class Keystone(Player):
         self.say(500 if fails else 404 if self.path == NOTHING else 200, me.encode())
 
     def do_DELETE(self) -> None:
+        time.sleep(0.3 if self.path == SLOW else 0)
         self.do_GET()
 
     def do_POST(self) -> None:
@@ -48,7 +51,8 @@ class Keystone(Player):
 
 def ask(path: str) -> tuple[int, str]:
     """The status, and the server that responded. HAProxy would retry a failed GET on another server."""
-    asked = http.client.HTTPConnection("127.42.0.101", 5000, timeout=10)
+    source = (MEMBERS[0], 0) if path == SLOW else None   # only the nodes may have so many requests waiting
+    asked = http.client.HTTPConnection("127.42.0.101", 5000, timeout=10, source_address=source)
     try:
         asked.request("DELETE", path)
         answer = asked.getresponse()
@@ -100,6 +104,8 @@ def main() -> None:
         told["it is well again"] = asking(4.0)
         Keystone.ill = MEMBERS
         told["all fail"] = asking(4.0)
+        with ThreadPoolExecutor(CROWD) as clients:
+            told["requests queue meanwhile"] = [(0.0, *each) for each in clients.map(ask, [SLOW] * CROWD)]
         Keystone.ill = ()
         told["all are well again"] = asking(4.0)
         over = threading.Event()

@@ -41,6 +41,7 @@ def test_a_failing_server_gets_no_requests_while_another_serves(example_site: Si
     assert statuses("it is well again") == {200}
     assert serving("it is well again") == {*MEMBERS}
     assert statuses("all fail") == {500}, "nobody is told that there is no server"
+    assert statuses("requests queue meanwhile") == {500}, "none is left in the queue"
     assert statuses("all are well again") == {200}, "from the first request on"
     assert serving("all are well again") == {*MEMBERS}
     assert statuses("somebody provokes errors") == {200}
