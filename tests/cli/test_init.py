@@ -62,7 +62,7 @@ def test_the_values_of_a_site_are_marked(capsys):
     todo = json.loads(capsys.readouterr().out)["todo"]
     marked = [lines[int(each["where"].partition(":")[2])] for each in todo]
     assert [line.strip().partition(":")[0] for line in marked] == [
-        "networks", "vips", "nodes", "devices", "floating_range"]
+        "networks", "vips", "nodes", "devices", "floating_range", "monitoring"]
 
 
 def test_without_options_it_writes_three_controllers(tmp_path):

@@ -6,11 +6,12 @@ from pathlib import Path
 
 import pytest
 
+from fake_node import FakeNode
 from fournines import api
 from fournines.blueprint import drained
 from fournines.blueprint.snapshot import Snapshot
 from fournines.engine import graph
-from fournines.engine.observe import consulted
+from fournines.engine.observe import consulted, consulted_by
 from fournines.engine.planner import make_plan
 from fournines.engine.verify import verify_one
 from fournines.findings import Severity
@@ -19,7 +20,10 @@ from fournines.layers.ovn.maintenance import parse_routers
 from fournines.operations import staging
 from fournines.operations.nodes import maintenance
 from fournines.operations.nodes.batches import Batch
-from fournines.operations.operation import Context
+from fournines.operations.operation import Context, SideBySide, Steps
+from fournines.operations.power_cut.shutting_down import shutdown
+from fournines.operations.power_cut.starting import start
+from fournines.operations.side_by_side import joined
 
 EXAMPLES = Path(__file__).parents[2] / "examples"
 
@@ -106,3 +110,26 @@ def test_a_stopped_replica_is_only_a_warning_while_a_node_is_drained(context_of)
 def test_routers_are_counted_on_the_own_chassis() -> None:
     assert parse_routers({"stdout": "aaaa\nbbbb\n\naaaa\n\naaaa\n"}) == 2
     assert parse_routers({"stdout": "aaaa\nbbbb\n"}) == 0
+
+
+@pytest.mark.parametrize("example", ["cloud.yaml", "three-node-active-passive.yaml",
+                                     "two-node-arbitrator.yaml"])
+@pytest.mark.parametrize("operation", [shutdown, start])
+async def test_the_steps_of_a_power_cut_have_their_probes(context_of, example, operation) -> None:
+    context = context_of(example)
+    context.nodes = {node.name: FakeNode(node.name) for node in context.opened.cluster.nodes}
+    names = []
+    for stage in await operation().stages(context):
+        if isinstance(stage, SideBySide):
+            stage = Steps(stage.title, joined(stage.works)[0])
+        if isinstance(stage, Steps):
+            blueprint = staging.blueprint_of(context, stage, staging.work_of(context, stage))
+            asked = consulted_by(blueprint.steps, blueprint.nodes)
+            assert asked <= {(name, probe.name) for probe in blueprint.probes for name in probe.requests}
+            names += [name for level in graph.levels(blueprint.needs) for name in level]
+    in_order = {(shutdown, True): ["membership: stop all resources", "membership: suspend fencing"],
+                (start, True): ["membership: resume fencing", "membership: let resources start"],
+                (shutdown, False): ["compute: shut the guests down (cmp1)", "ceph: stop the services"],
+                (start, False): ["ceph: unset noout for all nodes", "compute: start nova-compute (cmp1)"]}
+    expected = in_order[operation, example != "cloud.yaml"]
+    assert [name for name in names if name in expected] == expected
