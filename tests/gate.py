@@ -11,7 +11,7 @@ GATE = (
     "test_cloud.py::test_a_second_apply", "test_cloud.py::test_a_drained_compute",
     "test_cloud.py::test_a_restore_on_blank_controllers", "test_cloud.py::test_the_first_controller",
     "test_cloud_smoke.py::test_the_loss_of_the_vip_holder", "test_firewall.py::test_from_",
-    "cloud_work/test_hidden_failures.py",
+    "cloud_work/test_hidden_failures.py", "test_monitoring.py::test_the_dashboard",
     # GlusterFS, the daemons that recover Galera and RabbitMQ, and the upgrade from the former release.
     "three_controllers/test_losing_all_power.py::test_recovery_after_a_total_power_loss[2026.2]",
     "three_controllers/test_brokers.py::test_the_watchdog_kills_a_broker_that_never_finishes_starting[2026.2]",

@@ -121,7 +121,8 @@ def test_only_controllers_read_the_exporters_and_silence_alerts(plane: ControlPl
     assert get(plane, "ctl2", silences).startswith("refused")
 
 
-def test_an_idle_cloud_sends_nothing_in_half_an_hour(webhook: Path) -> None:
+def test_an_idle_cloud_sends_nothing_in_half_an_hour(plane: ControlPlane, webhook: Path) -> None:
+    eventually(lambda: not query(plane, 'ALERTS{alertstate="firing"}'), "earlier alerts have ended", 300.0)
     webhook.write_text("")
     time.sleep(IDLE_S)
     assert webhook.read_text() == ""
