@@ -56,8 +56,10 @@ def record(paths: Paths, opened: api.Opened) -> None:
 
 @pytest.mark.parametrize("example", ["cloud", "three-controllers", "guide-two-node"])
 def test_the_lab_of_a_written_file_renders_as_its_example(example: str) -> None:
-    """Except that three-controllers.yaml turns two defaults off, and that scratch space stays on a disk."""
+    """Except that three-controllers.yaml turns two defaults off, that scratch space stays on a disk, and that
+    only the written cloud is monitored."""
     text = (EXAMPLES / f"{example}.yaml").read_text().replace(", in_memory: true", "")
+    text = text.replace("  # lab; real hosts write monitoring", "  monitoring")
     Path("example.yaml").write_text(text.replace("quotas: false, scratch: false", "scratch: {size_gib: 1}"))
     in_lab, said = planned(written(example))
     assert "unlike the cluster file" in said
