@@ -8,9 +8,8 @@ from fournines.distros.distribution import Distribution, Packages
 
 DISTRIBUTION = Distribution(
     name="debian13", title="Debian 13", os_release=("debian", "13"),
-    packages=Packages(spice=("qemu-system-modules-spice",), monitoring=(
-        "prometheus", "prometheus-alertmanager",
-        *(f"prometheus-{name}-exporter" for name in ("blackbox", "exporter", "libvirt", "mysqld", "node")))),
+    packages=Packages(spice=("qemu-system-modules-spice",),
+                      monitoring=("prometheus", "prometheus-alertmanager", "prometheus-blackbox-exporter")),
     fence_base="fence-agents-common", fence_agents=FENCE_AGENTS,
     rabbitmq=(4, 0), mariadb=(11, 8), haproxy=(3, 0),
     codename="trixie", base=debian.BASE,

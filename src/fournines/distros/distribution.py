@@ -89,7 +89,10 @@ class Packages:
     xfs: Names = ("xfsprogs",)
     spice: Names = ()   # a SPICE server, if QEMU's package has none
     ext4: Names = ("e2fsprogs",)
-    monitoring: Names = ()   # each is named as its program; none if they are too old
+    monitoring: Names = ()   # on controllers; none if Prometheus is too old
+    node_exporter: Names = ("prometheus-exporter-exporter", "prometheus-node-exporter")
+    mysqld_exporter: Names = ("prometheus-mysqld-exporter",)
+    libvirt_exporter: Names = ("prometheus-libvirt-exporter",)
 
 
 @dataclass(frozen=True, slots=True)

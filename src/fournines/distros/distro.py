@@ -66,12 +66,13 @@ class Platform:
         cloud = {"ceph": tuple(sorted((*has.ceph_client, *has.ceph_monitor, *has.ceph_osd))),
                  "etcd": has.etcd, "ovn": has.ovn_central, "ovn.chassis": has.ovn_chassis,
                  "compute": tuple(sorted((*has.hypervisor, *parts.get("compute", ()))))}
+        monitoring = (*has.monitoring, *has.node_exporter, *has.mysqld_exporter, *has.libvirt_exporter)
         return Distro(
             system.name, system.codename, system.base, self._supported(always), system.unwanted, system.title,
             system.os_release, release.name, release.oslo_messaging, system.rabbitmq,
             system.mariadb, system.haproxy, system.layout, system.patches | release.patches,
             release.unsupported_layers, release.successors, self._supported(cloud),
-            {"backup": has.backup, "monitoring": has.monitoring, **system.lab_if_named},
+            {"backup": has.backup, "monitoring": monitoring, **system.lab_if_named},
             system.fence_base, system.fence_agents, has.spice)
 
     def _supported(self, by_layer: Mapping[str, Names]) -> dict[str, Names]:

@@ -48,8 +48,15 @@ def _running(site: Site, nodes: Sequence[Node], daemon_of: Callable[[Node], Daem
                       Gate(ready or Fact(probe.name), _READY_S),
                       needs=tuple(start_of("monitoring", each.unit) for each in after),
                       before_change=tuple(restart_of("monitoring", each.unit) for each in after))
-    return Contribution(packages=dict.fromkeys(names, (daemon.program,)), files=files, services=(service,),
-                        probes=() if ready else (probe,))
+    return Contribution(files=files, services=(service,), probes=() if ready else (probe,))
+
+
+def _packages(site: Site) -> Contribution:
+    known = site.distribution.packages
+    by_job = {"node": known.node_exporter, "mysqld": known.mysqld_exporter, "libvirt": known.libvirt_exporter}
+    return Contribution(packages=dict.fromkeys(site.controllers, known.monitoring)).plus(
+        *(Contribution(packages={node.name: by_job[job] for node in nodes})
+          for job, nodes in exporters.nodes_of(site.cluster).items()))
 
 
 def _always(daemon: Daemon, _node: Node) -> Daemon:
@@ -60,7 +67,7 @@ def _contribute(site: Site) -> Contribution:
     """Prometheus comes last, so that it finds the targets of a new node."""
     cluster, spec = site.cluster, _spec(site.cluster)
     controllers = cluster.controllers
-    targets = Contribution().plus(
+    targets = _packages(site).plus(
         *(_running(site, nodes, partial(_always, exporters.DAEMONS[job]))
           for job, nodes in exporters.nodes_of(cluster).items()),
         _running(site, controllers, partial(_always, exporters.BLACKBOX)),
