@@ -96,7 +96,8 @@ def _layers(site: Site) -> Iterator[tuple[str, Stop, list[Service]]]:
     stops = {name: life.stop for name, life in lifecycles(site.cluster, layers.LAYERS).items()}
     for layer in reversed(layers.LAYERS):
         if isinstance(stop := stops.get(layer.name), Stop):
-            if services := [each for each in layer.contribute(site).services if each.unit not in stop.keep]:
+            services = [each for each in layer.contribute(site).services if each.unit not in stop.keep]
+            if services:
                 yield layer.name, stop, services
 
 
