@@ -32,6 +32,10 @@ def test_every_line_of_a_message_has_the_priority_of_its_level(level, priority):
     "GET /vnc?token=hunter2&kept", "/vnc.html?path=%3Ftoken%3Dhunter2 kept", "?temp_url_sig=hunter2&kept",
     "X-Auth-Token: gAAAAABhunter2_0123456789-abcdefgh kept", "/os-console-auth-tokens/hunter2 kept",
     "rabbit://a:hunter2@10.0.0.1:5672,a:hunter2@kept:5672/",
+    "kept {'password': ['a]',\n 'hunter2']}",
+    "kept Invalid input for field 'identity/password/user/password': ['hunter2'] is not of type 'string'\n\n"
+    "On instance['identity']['password']['user']['password']:\n    ['hunter2']",
+    "kept Invalid input for field/attribute password. Value: hunter2. 'hunter2' is too short",
     'kept {"password": "cut off hunter2', f"kept key = AQ{'hunter2':A<36}=="])
 def test_what_looks_like_a_secret_is_masked(text):
     assert "hunter2" not in without_secrets(text)

@@ -24,6 +24,9 @@ _ASSIGNMENT = r"""(?:\\*["'][ \t]*:|[ \t]*=)[ \t]*"""
 _VALUE = r"""(?:[ub]?"(?:[^"\\\n]|\\.)*"?|[ub]?'(?:[^'\\\n]|\\.)*'?|\\+"[^"\n]*"?|[^\s&{\[][^\s&]*)"""
 # The first group of each is what stays.
 _SECRETS = (re.compile(f"({_NAME}{_ASSIGNMENT}){_VALUE}", re.IGNORECASE),
+            # A list may span lines, and a validator's message repeats the value. So the rest goes too.
+            re.compile(rf"({_NAME}{_ASSIGNMENT})\[.*", re.IGNORECASE | re.DOTALL),
+            re.compile(rf"(Invalid input for field\S* \S{{0,200}}{_NAME}\W*).*", re.IGNORECASE | re.DOTALL),
             re.compile(r"()gAAAAA[\w-]{20,}"),   # a Fernet token
             re.compile(r"()\bAQ[A-Za-z0-9+/]{36}=="),   # a key of Ceph
             re.compile(r"(://)[^/\s]+(?=@)"),   # the login in a URL
