@@ -81,6 +81,12 @@ def as_recorded(pytestconfig: pytest.Config) -> Callable[[Path, str], None]:
     return compare
 
 
+@pytest.fixture(autouse=True)
+def _no_wait_for_the_unknown(monkeypatch: pytest.MonkeyPatch) -> None:
+    """What a fake node does not know, it never learns."""
+    monkeypatch.setattr("fournines.operations.staging.UNKNOWN_FOR_S", 0.0)
+
+
 @pytest.fixture
 def tool(request: pytest.FixtureRequest) -> str:
     """The program that the test's mark names."""

@@ -15,7 +15,7 @@ import pytest
 
 from fournines.blueprint.operation import Work
 from fournines.blueprint.requests import Run
-from fournines.blueprint.snapshot import Absent, Snapshot
+from fournines.blueprint.snapshot import Absent, Snapshot, Unreadable
 from fournines.blueprint.steps import Step
 from fournines.engine import graph
 from fournines.engine.compile import Blueprint, compile, exchange
@@ -258,3 +258,5 @@ def test_placement_groups_that_cannot_serve_are_found() -> None:
     states = ("active+clean", "active+undersized+degraded", "undersized+peered", "stale+active+clean")
     reply = printed({"pg_summary": {"num_pg_by_state": [{"name": each} for each in states]}})
     assert lost_osds.parse_inactive(reply) == states[2:]
+    with pytest.raises(Unreadable, match="has not heard"):
+        lost_osds.parse_inactive(printed({"pg_summary": {"num_pg_by_state": [{"name": "unknown"}]}}))

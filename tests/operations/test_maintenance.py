@@ -24,13 +24,24 @@ def test_status_and_verify_show_a_drained_node_until_it_is_resumed(boots, capsys
     assert (run("status"), run("verify"), run("apply")) == (0, 0, 0)
     shown = capsys.readouterr().out
     assert "ctl2 is drained; to end that: fournines node resume ctl2" in shown
-    assert "fails    no node is drained" in shown
+    assert "warning  no node is drained" in shown
+    assert "holds    " not in shown
+    assert run("verify", "--verbose") == 0
+    assert "holds    every store member is ready" in capsys.readouterr().out
     assert boots.marks() == {"ctl2": "drained"}
     assert run("node", "resume", "ctl2") == 0
     assert run("node", "resume", "ctl2") == 0
     assert "resume ctl2: nothing to do" in capsys.readouterr().out
     assert run("status", "--json") == 0
     assert json.loads(capsys.readouterr().out)["drained"] == {}
+
+
+def test_every_node_command_takes_the_file_as_an_option(boots, file, capsys) -> None:
+    other = file.rename(file.with_name("other.yaml"))
+    assert run("node", "drain", "ctl2", "--cluster", str(other)) == 0
+    assert run("node", "resume", "ctl2", str(other), "--cluster", str(other)) == 1
+    assert "give only one" in capsys.readouterr().err
+    assert (run("node", "resume", "ctl2", str(other)), boots.marks()) == (0, {})
 
 
 def test_a_drain_that_failed_is_not_shown_as_complete(boots, world, capsys) -> None:

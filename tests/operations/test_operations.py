@@ -21,7 +21,7 @@ from fournines.engine.lock import only_one
 from fournines.errors import PlanStale, Refused
 from fournines.operations.connection import Via
 from fournines.operations.operation import Apply, Context, Local, Operation, Stage, Steps
-from store_cluster import STORE_UNIT, World
+from store_cluster import STATE, STORE_UNIT, World
 
 READY, STOPPED = Fact("store.state", desired="ready"), Not(Answers("store.state"))
 STOP = Unit("stop", STORE_UNIT)
@@ -167,3 +167,24 @@ def test_after_ctrl_c_it_continues_with_what_it_remembered(opened, world, capsys
     assert "was not completed; continuing" in capsys.readouterr().out
     assert command(opened, rebuild(noting("third", False), Apply())) == 0
     assert seen == ["first", "first", "third"]
+
+
+@pytest.mark.parametrize(("failures", "is_done"), [(3, True), (10**6, False)])
+def test_a_requirement_that_is_briefly_unknown_is_awaited(file, world, monkeypatch, failures,
+                                                          is_done) -> None:
+    opened, left, notices = api.load(file), [failures], []
+    api.apply(opened)
+    monkeypatch.setattr("fournines.operations.staging.UNKNOWN_FOR_S", 3.0)
+
+    def is_silent(request) -> bool:
+        left[0] -= request == STATE
+        return request == STATE and left[0] >= 0
+
+    world.nodes["ctl2"].script(is_silent, Failed("no answer yet"))
+    if is_done:
+        assert api.operate(opened, rebuild(), on_notice=notices.append).outcome == "done"
+    else:
+        with pytest.raises(Refused) as refused:
+            api.operate(opened, rebuild(), on_notice=notices.append)
+        assert "what does not answer" in refused.value.hint
+    assert "waiting up to 3 s to learn whether store keeps working without ctl1" in notices

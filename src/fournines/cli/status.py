@@ -114,7 +114,9 @@ def verify(file: MaybeFile = None,
            as_json: Json = False, via: ViaOption = Via.AUTO, ssh_config: SshConfig = None,
            output: Annotated[Format | None, typer.Option(
                "--format", help="nagios: a plugin's summary line and exit code. prometheus: the metrics of "
-                                "the exporter, once. Default: text.")] = None) -> int:
+                                "the exporter, once. Default: text.")] = None,
+           verbose: Annotated[bool, typer.Option(
+               "--verbose", "-v", help="Also list the invariants that hold.")] = False) -> int:
     """Check every invariant of the running cluster. Suitable for monitoring.
 
     Exit code 0 if all hold, apart from warnings; 1 if one fails or is unknown. Use `--wait` between two
@@ -153,7 +155,7 @@ def verify(file: MaybeFile = None,
         from fournines.console import screen
         from fournines.report.cluster.tables import show_checked
 
-        show_checked(screen(), checked)
+        show_checked(screen(), checked, verbose=verbose)
     return exit_code(checked)
 
 

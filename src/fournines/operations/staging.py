@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import asyncio
+import time
 from collections.abc import Callable
 from dataclasses import replace
 
@@ -17,10 +19,13 @@ from fournines.engine.planner import make_plan
 from fournines.engine.steps.desired_state import FILES
 from fournines.engine.steps.step_order import refuse_twice
 from fournines.engine.steps.wording import Wording
-from fournines.engine.verify import verify_one
+from fournines.engine.verify import Checked, missing, verify_one
 from fournines.errors import Refused
 from fournines.findings import Severity
 from fournines.operations.operation import Context, Steps
+
+UNKNOWN_FOR_S, _POLLS = 120.0, 30
+_STILL_UNKNOWN = "fournines status shows what does not answer; then run the command again"
 
 
 def work_of(context: Context, stage: Steps) -> Work:
@@ -49,12 +54,29 @@ async def plan_now(context: Context, blueprint: Blueprint, work: Work) -> Plan:
     plan = make_plan(blueprint, await context.observe(blueprint.probes, asked), context.mask)
     if plan.blocking or not plan.actions or not work.requires:
         return plan
-    snapshot = await context.observe(blueprint.probes,
-                                     consulted((each.holds for each in work.requires), "", blueprint.nodes))
-    mask, found = context.mask, [verify_one(each, snapshot).finding for each in work.requires]
+    mask, found = context.mask, [each.finding for each in await _required(context, blueprint, work)]
     unmet = [replace(each, detail=mask(each.detail)) for each in found if each is not None]
     return replace(plan, blocking=tuple(each for each in unmet if each.severity is Severity.ERROR),
                    preflight=tuple(each for each in unmet if each.severity is not Severity.ERROR))
+
+
+async def _required(context: Context, blueprint: Blueprint, work: Work) -> list[Checked]:
+    """Wait while they are only unknown although their nodes answer, as for a minute after a failover."""
+    asked = consulted((each.holds for each in work.requires), "", blueprint.nodes)
+    give_up, is_first = time.monotonic() + UNKNOWN_FOR_S, True
+    while True:
+        snapshot = await context.observe(blueprint.probes, asked)
+        checked = [verify_one(each, snapshot) for each in work.requires]
+        unmet = [each for each in checked if missing([each])]
+        if not unmet or any(each.evaluation.truth is False or each.gone for each in unmet):
+            return checked
+        if time.monotonic() >= give_up or context.stop.is_set():
+            return [replace(each, invariant=replace(each.invariant, remedy=_STILL_UNKNOWN)) if each in unmet
+                    else each for each in checked]
+        if is_first:
+            context.notice(f"waiting up to {UNKNOWN_FOR_S:g} s to learn whether {unmet[0].invariant.name}")
+        is_first = False
+        await asyncio.sleep(UNKNOWN_FOR_S / _POLLS)
 
 
 def plan_ahead(context: Context, blueprint: Blueprint) -> Plan:

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from pathlib import Path
 from typing import Annotated
 
 import typer
 
 from fournines.cli.operations import node as node_group
 from fournines.cli.options import (
+    ClusterOption,
     DryRun,
     JsonOperation,
     MaxBatch,
@@ -21,6 +23,7 @@ from fournines.cli.options import (
     duration,
     open_for_restarts,
 )
+from fournines.errors import FourninesError
 from fournines.operations.connection import Via
 from fournines.operations.context import open_cluster
 
@@ -35,25 +38,33 @@ def add_to(app: typer.Typer) -> None:
     app.command()(reboot)
 
 
-def drain(node: NodeName, file: MaybeFile = None, dry_run: DryRun = False, as_json: JsonOperation = False,
-          via: ViaOption = Via.AUTO, ssh_config: SshConfig = None, verbose: Verbose = False,
-          yes: Yes = False, work_timeout: WorkTimeout = None) -> int:
+def _file(argument: Path | None, option: Path | None) -> Path | None:
+    """All node commands take --cluster. Those for one node also take the file as an argument."""
+    if argument and option:
+        raise FourninesError("FILE and --cluster cannot be combined", hint="give only one of them")
+    return argument or option
+
+
+def drain(node: NodeName, file: MaybeFile = None, cluster: ClusterOption = None, dry_run: DryRun = False,
+          as_json: JsonOperation = False, via: ViaOption = Via.AUTO, ssh_config: SshConfig = None,
+          verbose: Verbose = False, yes: Yes = False, work_timeout: WorkTimeout = None) -> int:
     """Move all roles and work off a node, so that it can be stopped.
 
     It moves VIPs, API requests, the database writer, the cache, queue leaders, routers, running instances
     and Pacemaker's resources, sets Ceph's noout, and waits for the node's running jobs. The node stays
     drained after a reboot. Refuses if the cluster could not do without the node.
 
-    Examples: `fournines node drain ctl1` · `fournines node drain cmp2 cluster.yaml --dry-run`
+    Examples: `fournines node drain ctl1` · `fournines node drain cmp2 --cluster cloud.yaml --dry-run`
     """
     from fournines.cli.operations.run import run_operation
     from fournines.operations.nodes import maintenance
 
-    return run_operation(open_for_restarts(file, work_timeout), maintenance.drain(node), dry_run=dry_run,
-                         as_json=as_json, via=via, ssh_config=ssh_config, verbose=verbose, yes=yes)
+    opened = open_for_restarts(_file(file, cluster), work_timeout)
+    return run_operation(opened, maintenance.drain(node), dry_run=dry_run, as_json=as_json, via=via,
+                         ssh_config=ssh_config, verbose=verbose, yes=yes)
 
 
-def evacuate(node: NodeName, file: MaybeFile = None,
+def evacuate(node: NodeName, file: MaybeFile = None, cluster: ClusterOption = None,
              is_off: Annotated[bool, typer.Option("--is-off", help=(
                  "State that the compute has no power, and gets none until the command ends. Needed where "
                  "Ceph's blocklist cannot keep it from all its disks."))] = False,
@@ -65,19 +76,20 @@ def evacuate(node: NodeName, file: MaybeFile = None,
     Stopped servers stay stopped. Servers that fit nowhere or have local disks are left there, and are listed
     with the reason. Other commands go on without the compute until `fournines node resume`.
 
-    Examples: `fournines node evacuate cmp2` · `fournines node evacuate cmp2 cluster.yaml --dry-run` ·
+    Examples: `fournines node evacuate cmp2` · `fournines node evacuate cmp2 --cluster cloud.yaml --dry-run` ·
     `fournines node evacuate cmp2 --is-off --yes`
     """
     from fournines.cli.operations.run import run_operation
     from fournines.operations.nodes import evacuation
 
-    return run_operation(open_cluster(file), evacuation.evacuate(node, is_off=is_off), dry_run=dry_run,
-                         as_json=as_json, via=via, ssh_config=ssh_config, verbose=verbose, yes=yes)
+    opened = open_cluster(_file(file, cluster))
+    return run_operation(opened, evacuation.evacuate(node, is_off=is_off), dry_run=dry_run, as_json=as_json,
+                         via=via, ssh_config=ssh_config, verbose=verbose, yes=yes)
 
 
-def resume(node: NodeName, file: MaybeFile = None, dry_run: DryRun = False, as_json: JsonOperation = False,
-           via: ViaOption = Via.AUTO, ssh_config: SshConfig = None, verbose: Verbose = False,
-           yes: Yes = False) -> int:
+def resume(node: NodeName, file: MaybeFile = None, cluster: ClusterOption = None, dry_run: DryRun = False,
+           as_json: JsonOperation = False, via: ViaOption = Via.AUTO, ssh_config: SshConfig = None,
+           verbose: Verbose = False, yes: Yes = False) -> int:
     """Put a drained or evacuated node back into service, and wait until every invariant holds.
 
     Nothing moves back. An evacuated compute starts the servers that were left on it.
@@ -87,8 +99,8 @@ def resume(node: NodeName, file: MaybeFile = None, dry_run: DryRun = False, as_j
     from fournines.cli.operations.run import run_operation
     from fournines.operations.nodes import maintenance
 
-    return run_operation(open_cluster(file), maintenance.resume(node), dry_run=dry_run, as_json=as_json,
-                         via=via, ssh_config=ssh_config, verbose=verbose, yes=yes)
+    return run_operation(open_cluster(_file(file, cluster)), maintenance.resume(node), dry_run=dry_run,
+                         as_json=as_json, via=via, ssh_config=ssh_config, verbose=verbose, yes=yes)
 
 
 def reboot(

@@ -15,7 +15,7 @@ from fournines.blueprint import replies
 from fournines.blueprint.predicate import All, Fact, FirstKnown, OnEvery, Predicate
 from fournines.blueprint.replies import Completed
 from fournines.blueprint.requests import Run
-from fournines.blueprint.snapshot import Probe
+from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.steps import Gate, On, Step, start_of
 from fournines.layers.ceph import health
 from fournines.layers.ceph.procedures import COMMAND_S, MANAGERS, OSDS, START_S
@@ -57,8 +57,11 @@ def parse_host(done: Completed) -> CrushHost:
 def parse_inactive(report: Any) -> tuple[str, ...]:
     """From ``ceph pg stat``: the states of placement groups that cannot serve all their objects."""
     states = [each["name"] for each in report["pg_summary"]["num_pg_by_state"]]
-    return tuple(state for state in states
-                 if "active" not in state.split("+") or "stale" in state or "unfound" in state)
+    inactive = tuple(state for state in states
+                     if "active" not in state.split("+") or "stale" in state or "unfound" in state)
+    if inactive == ("unknown",):   # as for a while after a failover of the manager
+        raise Unreadable("Ceph's manager has not heard of all placement groups")
+    return inactive
 
 
 def host_probe(monitors: tuple[str, ...], node: str) -> Probe:

@@ -36,16 +36,29 @@ def show_findings(console: Console, findings: Iterable[Finding]) -> None:
             console.print(line("  hint: ", finding.remedy))
 
 
-def show_checked(console: Console, checked: Sequence[Checked]) -> None:
-    """Print every invariant with its result, and the reason and remedy for those that do not hold."""
-    marks = {True: ("holds    ", GOOD), False: ("fails    ", BAD), None: ("unknown  ", DOUBTFUL)}
-    for item in checked:
-        console.print(line(marks[item.evaluation.truth], item.invariant.name))
-        if item.finding is not None:
-            console.print(line((f"         {item.evaluation.because}", QUIET)))
-            console.print(line("         hint: ", item.remedy))
-    held = sum(item.evaluation.truth is True for item in checked)
-    console.print(f"{held} of {count(len(checked), 'invariant')} hold")
+def show_checked(console: Console, checked: Sequence[Checked], *, verbose: bool = False) -> None:
+    """Print the invariants that do not hold, errors first. Those with one remedy have one cause, and stand
+    together. ``verbose`` also lists those that hold."""
+    held = [item for item in checked if item.evaluation.truth]
+    for item in held if verbose else ():
+        console.print(line(("holds    ", GOOD), item.invariant.name))
+    by_remedy: dict[str, list[Checked]] = {}
+    for item in sorted(checked, key=lambda each: each.invariant.severity is not Severity.ERROR):
+        if not item.evaluation.truth:
+            by_remedy.setdefault(item.remedy, []).append(item)
+    for remedy, items in by_remedy.items():
+        for item, following in zip(items, (*items[1:], None), strict=True):
+            console.print(line(_mark(item), item.invariant.name))
+            if following is None or following.evaluation.because != item.evaluation.because:
+                console.print(line((f"         {item.evaluation.because}", QUIET)))
+        console.print(line("         hint: ", remedy))
+    console.print(f"{len(held)} of {count(len(checked), 'invariant')} hold")
+
+
+def _mark(unmet: Checked) -> tuple[str, str]:
+    if unmet.evaluation.truth is None:
+        return "unknown  ", DOUBTFUL
+    return ("fails    ", BAD) if unmet.invariant.severity is Severity.ERROR else ("warning  ", DOUBTFUL)
 
 
 def show_status(console: Console, status: Status) -> None:
