@@ -32,7 +32,7 @@ def endpoint(cluster: Cluster) -> MetricsEndpoint:
 
 
 def sections(cluster: Cluster, node: Node) -> Iterator[haproxy.Section]:
-    """A frontend on the node's own address, so that each HAProxy is scraped."""
+    """A frontend on the node and not on a VIP, so that each HAProxy is scraped."""
     if is_for_clients(cluster) or backends.is_monitored(cluster):
         yield haproxy.section("frontend", "metrics", (
             ("bind", f"{_address(cluster, node)}:{PORT}"),

@@ -41,8 +41,9 @@ def _running(site: Site, nodes: Sequence[Node], daemon_of: Callable[[Node], Daem
     """A daemon on these nodes. Without ``ready``, it is ready when its unit is active."""
     if not nodes:
         return Contribution()
-    files = {node.name: daemon_of(node).files(site, node) for node in nodes}
-    daemon, names = daemon_of(nodes[0]), tuple(files)
+    daemons = [daemon_of(node) for node in nodes]
+    files = {node.name: each.files(site, node) for node, each in zip(nodes, daemons, strict=True)}
+    daemon, names = daemons[0], tuple(files)
     probe = active(f"monitoring.{daemon.program}", daemon.unit, names)
     service = Service(daemon.unit, names, tuple(file.path for file in files[names[0]]),
                       Gate(ready or Fact(probe.name), _READY_S),
@@ -76,7 +77,7 @@ def _contribute(site: Site) -> Contribution:
     whole = targets.plus(
         _running(site, controllers, partial(prometheus.daemon, site, spec), health.PROMETHEUS_ANSWERS,
                  targets.services),
-        Contribution(files={node.name: (prometheus.RUNBOOK, *alertmanager.tool_files(site, node))
+        Contribution(files={node.name: (prometheus.runbook(), *alertmanager.tool_files(site, node))
                             for node in controllers},
                      probes=tuple(health.probes(site)), invariants=tuple(health.invariants(site))))
     # Three daemons share a controller's certificate.

@@ -23,8 +23,12 @@ from fournines.layers.monitoring.spec import MonitoringSpec
 
 PROGRAM, PORT = "prometheus", 9090
 _ASSETS = "/usr/lib/fournines/runbook"
-RUNBOOK = NodeFile(f"{_ASSETS}/{alerts.RUNBOOK}", alerts.runbook())
 _QUICK = {"scrape_interval": "30s"}   # for the alerts that must arrive within three minutes
+
+
+def runbook() -> NodeFile:
+    """The page that the alerts link to."""
+    return NodeFile(f"{_ASSETS}/{alerts.RUNBOOK}", alerts.runbook())
 
 
 def url(site: Site, node: Node) -> str:
@@ -42,12 +46,16 @@ def _targets(site: Site, nodes: Iterable[str], port: int) -> list[dict[str, obje
              "labels": {"cluster": cluster.name, "node": name}} for name in nodes]
 
 
+def _keeping(names: str) -> dict[str, object]:
+    """The setting of a job that stores only the metrics whose names match."""
+    return {"metric_relabel_configs": [{"source_labels": ["__name__"], "regex": names, "action": "keep"}]}
+
+
 def _through_proxy(site: Site, endpoint: MetricsEndpoint) -> dict[str, object]:
-    keep = [{"source_labels": ["__name__"], "regex": endpoint.keep, "action": "keep"}]
     return {"job_name": endpoint.job, **(_QUICK if endpoint.is_urgent else {}), **_connection(site),
             "metrics_path": "/proxy", "params": {"module": [endpoint.job]},
             "static_configs": _targets(site, endpoint.addresses, exporters.PROXY_PORT),
-            **({"metric_relabel_configs": keep} if endpoint.keep else {})}
+            **(_keeping(endpoint.keep) if endpoint.keep else {})}
 
 
 def _public_endpoints(site: Site, node: Node) -> Iterator[dict[str, object]]:
@@ -70,12 +78,10 @@ def _public_endpoints(site: Site, node: Node) -> Iterator[dict[str, object]]:
 def _settings(site: Site, node: Node) -> dict[str, object]:
     own = {"job_name": "prometheus", **_connection(site),
            "static_configs": _targets(site, site.controllers, PORT),
-           "metric_relabel_configs": [{"source_labels": ["__name__"], "action": "keep",
-                                       "regex": "prometheus_tsdb_(head_series|storage_blocks_bytes)"}]}
+           **_keeping("prometheus_tsdb_(head_series|storage_blocks_bytes)")}
     notifiers = {**_connection(site), "static_configs": _targets(site, site.controllers, alertmanager.PORT)}
-    notifying = {"job_name": "alertmanager", **notifiers, "metric_relabel_configs": [
-        {"source_labels": ["__name__"], "action": "keep",
-         "regex": "alertmanager_(cluster_members|notifications_(failed_)?total)"}]}
+    notifying = {"job_name": "alertmanager", **notifiers,
+                 **_keeping("alertmanager_(cluster_members|notifications_(failed_)?total)")}
     return {"global": {"scrape_interval": "60s", "scrape_timeout": "15s", "evaluation_interval": "15s"},
             "rule_files": [credential(PROGRAM, "rules.yml")],
             "alerting": {"alertmanagers": [notifiers]},

@@ -142,13 +142,13 @@ def start(site: Site, node: str) -> Work:
     """nova-compute sends its first heartbeat once it has started the guests."""
     if not site.cluster.node(node).has(COMPUTE):
         return Work()
-    listing, recorded = probes((node,))
+    listing, _ = probes((node,))
     ready = All((Fact(health.NOVA), health.hypervisor_up(site)))
     starting = (Unit("start", UNIT), Unit("enable", health.NOVA_UNIT), Unit("daemon-reload"),
                 Unit("start", health.NOVA_UNIT, _START_S))
     return Work((Step("compute: start nova-compute", On.EACH, {node: starting},
                       "it starts the guests that ran", until=Gate(ready, _START_S, Meter(listing, _left))),),
-                (listing, recorded))
+                (listing,))
 
 
 def forget(nodes: tuple[str, ...]) -> Work:

@@ -1,4 +1,4 @@
-"""Install ``errands.py``, which runs synthetic API checks for HAProxy, on every controller."""
+"""Install the daemon that runs synthetic API checks for HAProxy on every controller."""
 
 from __future__ import annotations
 

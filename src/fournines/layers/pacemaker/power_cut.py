@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from fournines.blueprint import replies
 from fournines.blueprint.check import Check
-from fournines.blueprint.operation import Work
+from fournines.blueprint.operation import Work, wait_for
 from fournines.blueprint.predicate import All, Fact, FirstKnown, OnEvery, Predicate, Test
 from fournines.blueprint.requests import Run
 from fournines.blueprint.resources import RESOURCES, Placements
@@ -54,8 +54,8 @@ def release(site: Site, nodes: tuple[str, ...], within_s: float) -> Work:
     members = tuple(name for name in site.controllers if name in nodes)
     states = (Fact(PACEMAKER, f"nodes.{name}", Test.IN, ("online", "standby")) for name in members)
     joined = OnEvery(members, All((health.QUORATE, *states)))
-    wait = Step("membership: wait for the members", On.EACH, {members[0]: ()},
-                "one that is still booting would be fenced", unless=joined, until=Gate(joined, within_s))
+    wait = wait_for("membership: wait for the members", members[0], joined, within_s,
+                    why="one that is still booting would be fenced")
     return (Work((wait,))
             .then(_setting(members, "resume fencing", "resources need it", _FENCING, "true"))
             .then(_setting(members, "let resources start", "the members are back", _STOP_ALL, "false")))

@@ -49,7 +49,7 @@ def shutdown(*, without: Sequence[str] = ()) -> Operation:
 
 
 def _go_on_without(context: Context, gone: Mapping[str, object]) -> None:
-    """Only a compute may be lost. Another node could still be a member."""
+    """Skip unreachable computes. Refuse for any other node, which could still be a running member."""
     if all(node.name in gone for node in context.opened.cluster.controllers):
         raise Refused("no controller answers, so nothing was done", hint="if the cluster is off already, "
                       "fournines start brings it back. Otherwise check the network and SSH")
