@@ -34,24 +34,33 @@ def prepare(cloud) -> str:
     return (flavor or cloud.compute.create_flavor(name=NAME, vcpus=2, ram=4096, disk=20)).id
 
 
-def add_networks(cloud, count: int) -> list[str]:
-    """Each with its router, which gets its final name last. Returns the networks' IDs."""
-    external = cloud.network.find_network("public", ignore_missing=False).id
-    networks = {network.name: network.id for network in cloud.network.networks()}
-    complete = {router.name for router in cloud.network.routers()}
+def in_bulk(cloud, kind: str, wanted: dict[str, dict]) -> dict[str, str]:
+    """Create those networks or subnets whose name is new, many in a request. Returns the IDs by name."""
+    listed = cloud.network.get(f"/{kind}?fields=id&fields=name", raise_exc=True).json()[kind]
+    ids = {each["name"]: each["id"] for each in listed}
+    missing = [{"name": name, **values} for name, values in wanted.items() if name not in ids]
+    for first in range(0, len(missing), PER_REQUEST):
+        made = cloud.network.post(f"/{kind}", json={kind: missing[first:first + PER_REQUEST]}, raise_exc=True)
+        ids |= {each["name"]: each["id"] for each in made.json()[kind]}
+    return {name: ids[name] for name in wanted}
 
-    def add(name: str) -> str:
-        if name in complete:
-            return networks[name]
-        network = cloud.network.create_network(name=name)
-        subnet = cloud.network.create_subnet(network_id=network.id, cidr="10.0.0.0/22", ip_version=4)
-        router = cloud.network.create_router(external_gateway_info={"network_id": external})
-        cloud.network.add_interface_to_router(router, subnet=subnet.id)
-        cloud.network.update_router(router, name=name)
-        return network.id
+
+def add_networks(cloud, count: int) -> list[str]:
+    """Each with its router. Returns the networks' IDs."""
+    gateway = {"network_id": cloud.network.find_network("public", ignore_missing=False).id}
+    networks = in_bulk(cloud, "networks", {f"{NAME}-{number}": {} for number in range(count)})
+    subnets = in_bulk(cloud, "subnets", {name: {"network_id": network, "cidr": "10.0.0.0/22", "ip_version": 4}
+                                         for name, network in networks.items()})
+    routers = {router.name: router for router in cloud.network.routers()}
+    connected = {port.network_id for port in cloud.network.ports(device_owner="network:router_interface")}
+
+    def connect(name: str) -> None:
+        router = routers.get(name) or cloud.network.create_router(name=name, external_gateway_info=gateway)
+        cloud.network.add_interface_to_router(router, subnet=subnets[name])
 
     with ThreadPoolExecutor(CLIENTS) as clients:
-        return list(clients.map(add, (f"{NAME}-{number}" for number in range(count))))
+        list(clients.map(connect, (name for name, network in networks.items() if network not in connected)))
+    return list(networks.values())
 
 
 def count_servers(cloud, **filters: str) -> int:
