@@ -29,7 +29,7 @@ PAGES: Mapping[str, Callable[[Example], str]] = {
     "commands.md": lambda example: commands.page(),
     "cluster-file.md": lambda example: cluster_file.page(),
     "input-limits.md": lambda example: input_limits.page(),
-    "timers.md": lambda example: timers.page(example.cluster),
+    "timers.md": lambda example: timers.page(),
     "sizes.md": lambda example: sizes.page(),
     "services.md": lambda example: services.page(),
     "invariants.md": invariants.page,

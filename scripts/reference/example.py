@@ -6,18 +6,17 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
-from fournines.blueprint.contribution import Contribution, SecretKind
+from fournines.blueprint.contribution import Contribution
 from fournines.cluster import file
-from fournines.cluster.fernet import FernetKeys
 from fournines.cluster.timers import derive
 from fournines.cluster.topology import Cluster
 from fournines.engine.compile import Blueprint, chosen, compile, exchange
 from fournines.layers import LAYERS, SPECS
 from fournines.layers.common.layer import Site
+from fournines.operations.context import placeholder
 
 ROOT = Path(__file__).resolve().parents[2]
-FILE = ROOT / "examples" / "three-controllers.yaml"
-_STAND_IN_KEY = "A" * 43 + "="
+FILE = ROOT / "examples" / "everything.yaml"
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,9 +34,7 @@ def read_example() -> Example:
     cluster = file.load(FILE, SPECS)
     timers = derive(cluster)
     asked = exchange(cluster, timers, LAYERS)
-    keys = FernetKeys((_STAND_IN_KEY, _STAND_IN_KEY)).as_json()
-    # Four letters are valid base64, which Corosync's key must be.
-    secrets = {need.name: keys if need.kind is SecretKind.FERNET_KEYS else "secr" for need in asked.secrets}
+    secrets = {need.name: placeholder(need) for need in asked.secrets}
     site = Site(cluster, timers, secrets, asked)
     return Example(cluster, site, {layer.name: layer.contribute(site) for layer in chosen(cluster, LAYERS)},
                    compile(cluster, timers, secrets, LAYERS))

@@ -14,6 +14,6 @@ def page(example: Example) -> str:
                     (item.name, item.remedy, item.severity.value) for item in part.invariants))))
     return markdown.page(
         "Invariants",
-        "What `fournines verify` checks in a cluster like `examples/three-controllers.yaml`. Each invariant "
+        "What `fournines verify` checks in a cloud like `examples/everything.yaml`. Each invariant "
         "is true, false or unknown. The exit code is 0 only if every invariant of severity `error` is "
         "true.", *sections)

@@ -17,7 +17,7 @@ def page(example: Example) -> str:
     """Files and units by layer, then stamp files."""
     return markdown.page(
         "Layout on nodes",
-        "What Fournines installs on the nodes of a cluster like `examples/three-controllers.yaml`. "
+        "What Fournines installs on the nodes of a cloud like `examples/everything.yaml`. "
         "`fournines render FILE --out DIR` writes the files locally. If you edit one on a node, `fournines "
         "plan` shows the change and `fournines apply` reverts it. See also [ports](ports.md).",
         *(text for layer, part in example.parts.items() for text in _layer(example, layer, part)),

@@ -7,8 +7,10 @@ from dataclasses import replace
 from itertools import groupby
 
 import markdown
+from example import ROOT
 from markdown import code, table
 
+from fournines.cluster import file
 from fournines.cluster.timers import (
     Branch,
     Chain,
@@ -23,6 +25,7 @@ from fournines.cluster.timers.overrides import ALIASES
 from fournines.cluster.timers.timer import shown
 from fournines.cluster.topology import Cluster
 from fournines.errors import ClusterFileError
+from fournines.layers import SPECS
 
 _LEAST_S, _OTHERS_S = 3.0, (5.0, 10.0, 30.0, 60.0)
 _MAIN = (
@@ -36,12 +39,13 @@ _MAIN = (
     "oslo.auth.http_timeout", "images.ping_timeout", "systemd.restart_delay")
 
 
-def page(cluster: Cluster) -> str:
-    """The page for the cluster's own recovery target, with a comparison of others at the end."""
+def page() -> str:
+    """For the cloud's own recovery target, then for others. A cloud with fencing has no short ones."""
+    cluster = file.load(ROOT / "examples" / "cloud.yaml", SPECS)
     timers = derive(cluster)
     return markdown.page(
         "Timers",
-        f"For a cluster like `examples/three-controllers.yaml`: {len(cluster.controllers)} controllers, "
+        f"For a cloud like `examples/cloud.yaml`: {len(cluster.controllers)} controllers, "
         f"`recover_within: {timers.target_s:g}s`. For yours: `fournines render FILE --explain`. "
         "[Timers](../explanation/timers.md) explains them and how to override one.",
         "## Values", *_values(timers),

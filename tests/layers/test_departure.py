@@ -33,7 +33,7 @@ from fournines.layers.glusterfs import procedures
 from fournines.layers.openstack.lifecycle import departure as api
 from fournines.layers.rabbitmq import departure as messaging
 from fournines.layers.rabbitmq.health import BROKER, Broker
-from fournines.operations.context import Opened, _placeholder, load
+from fournines.operations.context import Opened, placeholder, load
 from fournines.operations.nodes import members
 from fournines.operations.nodes.stopping import stop_services
 from fournines.operations.operation import Context
@@ -53,7 +53,7 @@ def cloud(controllers: int = 3) -> Opened:
 
 def site_of(opened: Opened, *entering: str) -> Site:
     asked = exchange(opened.cluster, opened.timers, LAYERS)
-    secrets = {need.name: _placeholder(need) for need in asked.secrets}
+    secrets = {need.name: placeholder(need) for need in asked.secrets}
     return Site(opened.cluster, opened.timers, secrets, asked, frozenset(entering))
 
 

@@ -20,7 +20,7 @@ from fournines.layers.common.layer import Site
 from fournines.layers.mariadb import procedures
 from fournines.layers.openstack.services.keystone import records
 from fournines.layers.rabbitmq.accounts import site_definitions
-from fournines.operations.context import _placeholder
+from fournines.operations.context import placeholder
 from fournines.operations.rotate.rotation import service_accounts
 
 EXAMPLES = Path(__file__).parents[2] / "examples"
@@ -32,7 +32,7 @@ def sites(example: str) -> tuple[Site, ...]:
     """Before a rotation, at its three stages, and after it."""
     opened = api.load(EXAMPLES / f"{example}.yaml")
     asked = exchange(opened.cluster, opened.timers, LAYERS)
-    secrets = {need.name: f"Old{need.name}End" if need.kind is SecretKind.PASSWORD else _placeholder(need)
+    secrets = {need.name: f"Old{need.name}End" if need.kind is SecretKind.PASSWORD else placeholder(need)
                for need in asked.secrets}
     found = [Site(opened.cluster, opened.timers, secrets, asked)]
     state = Rotation().begun({name: f"New{name}End" for users in service_accounts(found[0]).values()

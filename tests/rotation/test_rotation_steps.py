@@ -20,14 +20,14 @@ from fournines.layers.rabbitmq import account_steps
 from fournines.layers.rabbitmq.accounts import site_definitions
 from fournines.layers.rabbitmq.health import BROKER, Broker
 from fournines.on_node.mariadb import sql_accounts
-from fournines.operations.context import _placeholder
+from fournines.operations.context import placeholder
 
 
 @pytest.fixture(scope="module")
 def site():
     opened = api.load(Path(__file__).parents[2] / "examples" / "guide-two-node.yaml")
     asked = exchange(opened.cluster, opened.timers, LAYERS)
-    secrets = {need.name: _placeholder(need) for need in asked.secrets}
+    secrets = {need.name: placeholder(need) for need in asked.secrets}
     return Site(opened.cluster, opened.timers, secrets, asked)
 
 

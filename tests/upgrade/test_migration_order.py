@@ -12,14 +12,14 @@ from fournines.engine.compile import compile, exchange
 from fournines.layers import LAYERS
 from fournines.layers.common.layer import Site
 from fournines.layers.openstack.lifecycle import rolling_upgrade
-from fournines.operations.context import _placeholder
+from fournines.operations.context import placeholder
 
 
 @pytest.fixture(scope="module")
 def site():
     opened = api.load(Path(__file__).parents[2] / "examples" / "everything.yaml")
     asked = exchange(opened.cluster, opened.timers, LAYERS)
-    secrets = {need.name: _placeholder(need) for need in asked.secrets}
+    secrets = {need.name: placeholder(need) for need in asked.secrets}
     return Site(opened.cluster, opened.timers, secrets, asked)
 
 

@@ -15,7 +15,7 @@ from fournines.layers.common.layer import Site
 from fournines.layers.openstack import data_keys
 from fournines.layers.openstack.data_keys import BARBICAN, KEYSTONE, DataKeys, OtherRows
 from fournines.layers.openstack.services import barbican, keystone
-from fournines.operations.context import Opened, _placeholder
+from fournines.operations.context import Opened, placeholder
 from upstream.sandbox import PASSWORD, Sandbox
 
 COVERS = ("on_node/openstack/encrypted_rows.py", "layers/openstack/data_keys.py")
@@ -62,7 +62,7 @@ class Controller:
     @staticmethod
     def of(sandbox: Sandbox, opened: Opened, keys: DataKeys) -> Controller:
         asked = exchange(opened.cluster, opened.timers, LAYERS)
-        secrets = {need.name: _placeholder(need) for need in asked.secrets}
+        secrets = {need.name: placeholder(need) for need in asked.secrets}
         return Controller(sandbox, Site(opened.cluster, opened.timers, secrets, asked), keys)
 
     @property

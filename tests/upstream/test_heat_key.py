@@ -12,7 +12,7 @@ from fournines.layers.common.layer import Site
 from fournines.layers.openstack.services import heat
 from fournines.layers.openstack.services.heat import encryption
 from fournines.layers.openstack.services.heat.encryption import Values
-from fournines.operations.context import Opened, _placeholder
+from fournines.operations.context import Opened, placeholder
 from upstream.sandbox import PASSWORD, Sandbox
 
 COVERS = ("on_node/openstack/heat_key.py",)
@@ -64,7 +64,7 @@ print(json.dumps({name: count for name, count in calls.items() if count}))
 
 def site_of(opened: Opened) -> Site:
     asked = exchange(opened.cluster, opened.timers, LAYERS)
-    secrets = {need.name: _placeholder(need) for need in asked.secrets}
+    secrets = {need.name: placeholder(need) for need in asked.secrets}
     return Site(opened.cluster, opened.timers, {**secrets, heat.KEY_SECRET: NEW}, asked)
 
 

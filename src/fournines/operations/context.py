@@ -188,7 +188,7 @@ class Opened:
         from fournines.engine.compile import compile
         from fournines.layers import LAYERS
 
-        secrets = {need.name: _placeholder(need) for need in self._exchange().secrets} | dict(known or {})
+        secrets = {need.name: placeholder(need) for need in self._exchange().secrets} | dict(known or {})
         return compile(self.cluster, self.timers, secrets, LAYERS, self.joining)
 
 
@@ -226,7 +226,8 @@ def _edition(file: Path, cluster: str) -> int:
     return edition_of(store, identity_file(os.environ, Path.home()))
 
 
-def _placeholder(need: SecretNeed) -> str:
+def placeholder(need: SecretNeed) -> str:
+    """What stands for a secret where no store is opened. It has the form that the secret's readers need."""
     from fournines.cluster.needs import SecretKind
 
     if need.kind is SecretKind.COROSYNC_KEY:
