@@ -20,8 +20,7 @@ from fournines.cli import app
 ROOT = Path(__file__).resolve().parents[2]
 REFERENCE = ROOT / "docs" / "reference"
 PERFORMANCE, CHANGELOG = ROOT / "docs" / "performance.md", ROOT / "CHANGELOG.md"
-PAGES = sorted([ROOT / "README.md", ROOT / "CONTRIBUTING.md", CHANGELOG, ROOT / "benchmarks" / "README.md",
-                *(ROOT / "docs").rglob("*.md")])
+PAGES = sorted([*ROOT.glob("*.md"), ROOT / "benchmarks" / "README.md", *(ROOT / "docs").rglob("*.md")])
 WRITTEN = [page for page in PAGES if REFERENCE not in page.parents]
 PAGE_NAMES = [str(path.relative_to(ROOT)) for path in PAGES]
 COMMAND = "fournines"
@@ -58,9 +57,12 @@ def test_every_quoted_command_parses(page: Path) -> None:
     assert not refused
 
 
-def test_the_readme_links_every_reference_page() -> None:
-    linked = {ROOT / link for link in links((ROOT / "README.md").read_text(encoding="utf-8"))}
-    assert not {*REFERENCE.glob("*.md")} - linked
+def test_the_contents_link_every_page() -> None:
+    """The audit's rules have a list of their own."""
+    contents = ROOT / "docs" / "README.md"
+    linked = {contents.parent / link for link in links(contents.read_text(encoding="utf-8"))}
+    pages = {page for page in contents.parent.rglob("*.md") if page.parent.name != "audit-rules"}
+    assert pages - linked == {contents}
 
 
 def test_no_page_cites_a_decision_record() -> None:
@@ -102,7 +104,7 @@ def test_the_readme_begins_with_the_smallest_file() -> None:
 
 def test_the_readme_quotes_commands() -> None:
     quoted = list(in_blocks((ROOT / "README.md").read_text(encoding="utf-8")))
-    assert "fournines lab up examples/three-controllers.yaml" in quoted
+    assert "fournines apply cluster.yaml --via ssh" in quoted
 
 
 @pytest.mark.parametrize("line", [

@@ -21,7 +21,7 @@ PAGES = [ROOT / "README.md", *sorted(path for path in (ROOT / "docs").rglob("*.m
                                      if "reference" not in path.parts)]
 FENCED = re.compile(r"(?ms)^```yaml\n(.*?)^```")
 INDENTED = re.compile(rf"(?m)^\n((?:    (?:{'|'.join(ClusterFile.model_fields)}):.*\n(?:     .*\n)*)+)")
-OTHER_FILES = ("api.admin:", "rule_files:", "suite:", "# The smallest cloud")
+OTHER_FILES = ("api.admin:", "clouds:", "rule_files:", "suite:", "# The smallest cloud")
 # A fragment that starts inside a layer, and the lines above it.
 CONTINUED = {"  membership:": "layers:\n",
              "      - {agent:": "layers:\n  membership:\n    fencing:\n"
