@@ -176,7 +176,7 @@ def test_nova_fails_a_listing_instead_of_leaving_out_a_cell(blueprint):
 
 def test_a_daemon_counts_only_if_its_service_lists_it_as_up():
     rows = [["cinder-volume", "ctl1@ceph", "up"], ["cinder-volume", "ctl2@ceph", "down"]]
-    listed = cloud.parse_registry("services", {"stdout": json.dumps({"rows": rows})})
+    listed = cloud.parse_registry({"stdout": json.dumps({"rows": rows})})
     registered = Registered(CONTROLLERS, "list", "cinder-volume")
     snapshot = Snapshot({"ctl1": {"list": Absent("refused")}, "ctl2": {"list": listed}}, {})
     assert [registered.evaluate(snapshot, node).truth for node in CONTROLLERS] == [True, False, False]

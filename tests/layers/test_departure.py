@@ -33,7 +33,7 @@ from fournines.layers.glusterfs import procedures
 from fournines.layers.openstack.lifecycle import departure as api
 from fournines.layers.rabbitmq import departure as messaging
 from fournines.layers.rabbitmq.health import BROKER, Broker
-from fournines.operations.context import Opened, placeholder, load
+from fournines.operations.context import Opened, load, placeholder
 from fournines.operations.nodes import members
 from fournines.operations.nodes.stopping import stop_services
 from fournines.operations.operation import Context

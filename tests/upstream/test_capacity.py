@@ -9,7 +9,7 @@ from fournines.api import load
 from fournines.blueprint.capacity import FloatingIpCapacity, ResourceCapacity, ZoneCapacity
 from fournines.blueprint.requests import Run
 from fournines.blueprint.snapshot import Probe
-from fournines.layers.openstack.capacity import floating_ips, zones
+from fournines.layers.openstack.capacity import floating_ips, hypervisors, zones
 from upstream.sandbox import Sandbox
 
 COVERS = ("layers/openstack/capacity/",)
@@ -33,7 +33,9 @@ def add_compute(sandbox: Sandbox, host: str, *used: int, deleted: int = 0, **ser
     now = datetime.now(UTC).replace(tzinfo=None)
     sandbox.insert("nova.services", host=host, binary="nova-compute", deleted=deleted,
                    **{"created_at": now, "disabled": 0, "forced_down": 0, **service})
-    sandbox.insert("nova.compute_nodes", host=host, uuid=f"id-{host}", deleted=deleted)
+    sandbox.insert("nova.compute_nodes", host=host, uuid=f"id-{host}", deleted=deleted,
+                   hypervisor_hostname=f"{host}.example", memory_mb=1536, memory_mb_used=512, vcpus=10,
+                   vcpus_used=sum(used))
     provider = sandbox.insert("placement.resource_providers", uuid=f"id-{host}", name=f"{host}.example")
     for name, total, reserved, ratio in (("VCPU", 10, 2, 1.5), ("MEMORY_MB", 1536, 512, 1),
                                          ("DISK_GB", 100, 0, 1)):
@@ -66,6 +68,20 @@ def test_computes_are_summed_by_zone(sandbox: Sandbox) -> None:
                                     ResourceCapacity("MEMORY_MB", 3072, 3072, 0, 0, "disabled", 0))),
         ZoneCapacity("r1", 2, 2, (ResourceCapacity("VCPU", 16, 24, 5, 19, "busy", 7),
                                   ResourceCapacity("MEMORY_MB", 2048, 2048, 0, 2048, "busy", 1024))))
+
+
+def test_hypervisors_are_those_that_are_mapped_to_a_cell(sandbox: Sandbox) -> None:
+    long_ago = datetime.now(UTC).replace(tzinfo=None) - timedelta(hours=1)
+    computes = {"well": {}, "paused": {"disabled": 1}, "fenced": {"forced_down": 1}, "gone": {"deleted": 1},
+                "mute": {"last_seen_up": long_ago}, "unmapped": {}}
+    for host, service in computes.items():
+        add_compute(sandbox, host, 3, **service)
+        if host != "unmapped":
+            sandbox.insert("nova_api.host_mappings", host=host, cell_id=1)
+    states, usage = (answer(sandbox, probe) for probe in hypervisors.probes(load(CLOUD).cluster))
+    assert states == {"hypervisor well", "hypervisor paused", "disabled hypervisor paused"}
+    assert len(usage) == 4
+    assert ["fenced.example", "down", "enabled", 1536, 512, 10, 3] in usage
 
 
 def test_only_addresses_that_can_be_floating_ips_are_counted(sandbox: Sandbox) -> None:

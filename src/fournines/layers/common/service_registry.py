@@ -6,7 +6,9 @@ The api layer reads each list on the controllers. Its value is the set of ``prog
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
+from typing import Any
 
 from fournines.blueprint.predicate import Evaluation
 from fournines.blueprint.reasons import about, overall
@@ -20,11 +22,26 @@ HYPERVISORS, NETWORK_AGENTS = "api.hypervisors", "api.network_agents"
 DISABLED = "disabled"
 
 
+def entries(rows: Iterable[Sequence[Any]]) -> frozenset[str]:
+    """A list's value, from rows of a program, a host, a state and perhaps a status. Hosts lose their domain.
+    One of Cinder's back ends is listed both as ``program`` and as ``program@backend``."""
+    found = set()
+    for program, location, state, *status in rows:
+        host, at, backend = str(location).partition("@")
+        for name in (program, program + at + backend):
+            entry = f"{name} {host.partition('.')[0]}"
+            if state in ("up", True):
+                found.add(entry)
+            if status == [DISABLED]:
+                found.add(f"{DISABLED} {entry}")
+    return frozenset(found)
+
+
 def _is_listed(snapshot: Snapshot, controllers: tuple[str, ...], probe: str, entry: str) -> Evaluation:
     """Whether the list has the entry. Unknown, with the reason, if no controller could read it."""
     for controller in snapshot.in_turn(controllers):
-        if isinstance(entries := snapshot.value(controller, probe), frozenset):
-            return Evaluation(entry in entries, overall(""))
+        if isinstance(listed := snapshot.value(controller, probe), frozenset):
+            return Evaluation(entry in listed, overall(""))
     return Evaluation(None, overall(f"{probe}: {snapshot.value(controllers[0], probe)}"))
 
 

@@ -91,7 +91,7 @@ class Room:
 
 def invariant(cluster: Cluster) -> Invariant:
     """A warning, because nothing has failed yet."""
-    controllers = tuple(node.name for node in cluster.controllers[:2])
+    controllers = tuple(node.name for node in cluster.controllers)
     has_room = Check(USAGE, list, NAME, lambda rows, _node: "; ".join(Room(cluster, rows).shortages()),
                      names_node=False)
     return Invariant(NAME, FirstKnown(controllers, has_room),

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator, Mapping
-from functools import partial
 from ipaddress import IPv4Address
 from typing import Any
 
@@ -22,10 +21,11 @@ from fournines.blueprint.steps import Gate, On, Step, restart_of
 from fournines.cluster.topology import Node
 from fournines.layers.common import backends
 from fournines.layers.common.layer import Site
-from fournines.layers.common.service_registry import DISABLED, USAGE, USAGE_FIELDS, Registered
+from fournines.layers.common.service_registry import Registered, entries
 from fournines.layers.openstack import settings
+from fournines.layers.openstack.capacity import hypervisors
 from fournines.layers.openstack.service import ApiService, Registry
-from fournines.layers.openstack.services import chosen, keystone, neutron, nova
+from fournines.layers.openstack.services import chosen, keystone, neutron
 from fournines.layers.openstack.services.keystone import records
 
 SCRIPT = "/usr/lib/fournines/cloud_records.py"
@@ -70,20 +70,9 @@ def rows(listing: Any) -> list[list[Any]]:
     return list(listing["rows"])
 
 
-def parse_registry(key: str, reply: JsonValue) -> frozenset[str]:
-    """The entries that ``service_registry`` describes, without the hosts' domains. One of Cinder's back ends
-    is listed both as ``program`` and as ``program@backend``."""
-    entries = set()
-    for program, location, state, *status in rows(reply):
-        program = program or key.removesuffix("s")
-        host, at, backend = str(location).partition("@")
-        for name in (program, program + at + backend):
-            entry = f"{name} {host.partition('.')[0]}"
-            if state in ("up", True):
-                entries.add(entry)
-            if status == [DISABLED]:
-                entries.add(f"{DISABLED} {entry}")
-    return frozenset(entries)
+def parse_registry(reply: JsonValue) -> frozenset[str]:
+    """The same for a list of daemons."""
+    return entries(rows(reply))
 
 
 def _describe(cidr: str, gateway: str | None, pools: list[dict[str, str]], dhcp: bool = False) -> str:
@@ -103,12 +92,8 @@ def probes(site: Site) -> Iterator[Probe]:
     for service, registry in registries(site):
         yield Probe(registry.probe,
                     {node.name: list_request(site, node, service, registry) for node in nodes},
-                    partial(parse_registry, registry.key), costly=True)
-    if "compute" in site.cluster.layers:
-        usage = Registry(USAGE, "/v2.1/os-hypervisors/detail", "hypervisors", USAGE_FIELDS,
-                         headers={"OpenStack-API-Version": "compute 2.53"})
-        yield Probe(USAGE, {node.name: list_request(site, node, nova.SERVICE, usage) for node in nodes[:2]},
-                    rows, costly=True)   # two controllers suffice for a warning
+                    parse_registry, costly=True)
+    yield from hypervisors.probes(site.cluster)
     if "ovn" in site.cluster.layers:
         subnets = Registry(SUBNETS, "/v2.0/subnets?router:external=true", "subnets", _SUBNET_FIELDS)
         yield Probe(SUBNETS,

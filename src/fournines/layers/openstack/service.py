@@ -124,8 +124,7 @@ class Registry:
     key: str
     """The key of the list in the response."""
     fields: tuple[str, ...]
-    """The fields with an item's program (empty if it has none), host and state. A fourth may say whether
-    it is ``disabled``."""
+    """The fields with an item's program, host and state. A fourth may say whether it is ``disabled``."""
     programs: tuple[str, ...] = ()
     """The programs that must be up on every controller. Each is named as its unit, with any ``@backend``."""
     can_be_disabled: tuple[str, ...] = ()

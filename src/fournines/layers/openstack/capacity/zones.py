@@ -21,7 +21,9 @@ _ZONE = ("SELECT MIN(m.value) FROM nova_api.aggregate_hosts h"
          " WHERE h.host = s.host AND m.`key` = 'availability_zone'")
 _USED = ("SELECT COALESCE(SUM(a.used), 0) FROM placement.allocations a"
          " WHERE a.resource_provider_id = p.id AND a.resource_class_id = c.id")
-SILENT_S = "ABS(TIMESTAMPDIFF(SECOND, COALESCE(s.last_seen_up, s.created_at), UTC_TIMESTAMP()))"
+_SILENT_S = "ABS(TIMESTAMPDIFF(SECOND, COALESCE(s.last_seen_up, s.created_at), UTC_TIMESTAMP()))"
+COMPUTES = ("nova.compute_nodes n"
+            " JOIN nova.services s ON s.host = n.host AND s.`binary` = 'nova-compute' AND s.deleted = 0")
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,10 +52,9 @@ def _resource_classes(cluster: Cluster) -> tuple[str, ...]:
 
 
 def _query(cluster: Cluster) -> str:
-    return (f"SELECT JSON_ARRAY(s.host, ({_ZONE}), s.disabled IS TRUE OR s.forced_down IS TRUE, {SILENT_S},"
+    return (f"SELECT JSON_ARRAY(s.host, ({_ZONE}), s.disabled IS TRUE OR s.forced_down IS TRUE, {_SILENT_S},"
             f" c.name, i.total - i.reserved, i.allocation_ratio, ({_USED}))"
-            " FROM nova.compute_nodes n"
-            " JOIN nova.services s ON s.host = n.host AND s.`binary` = 'nova-compute' AND s.deleted = 0"
+            f" FROM {COMPUTES}"
             " JOIN placement.resource_providers p ON p.uuid = n.uuid"
             " JOIN placement.inventories i ON i.resource_provider_id = p.id"
             " JOIN placement.resource_classes c ON c.id = i.resource_class_id"
@@ -71,6 +72,11 @@ def _nova_option(cluster: Cluster, name: str) -> str:
 def down_after_s(cluster: Cluster) -> int:
     """Nova counts a compute as down once it has been silent for longer."""
     return int(_nova_option(cluster, "service_down_time") or sizes.NOVA_DOWN_S.of(cluster))
+
+
+def is_down(cluster: Cluster) -> str:
+    """The SQL condition on which Nova counts the service ``s`` as down."""
+    return f"s.forced_down IS TRUE OR {_SILENT_S} > {down_after_s(cluster)}"
 
 
 def _summarize(cluster: Cluster, found: list[Any]) -> tuple[ZoneCapacity, ...]:

@@ -19,7 +19,7 @@ from fournines.cluster.specs.compute_hardware import pci_aliases, scheduler_filt
 from fournines.cluster.topology import COMPUTE, Cluster, Node
 from fournines.distros import Patch
 from fournines.formats import ini
-from fournines.layers.common import backends, oslo, service_registry, tls
+from fournines.layers.common import backends, oslo, tls
 from fournines.layers.common.layer import Site
 from fournines.layers.openstack import settings, units, uwsgi
 from fournines.layers.openstack.service import (
@@ -219,12 +219,8 @@ SERVICE = ApiService(
     administrator=True, secrets=(SecretNeed(backends.METADATA_SECRET, SecretKind.PASSWORD),),
     client_certificate=True, check_path="/", synthetic_path="/v2.1/flavors?limit=1",
     listing="/v2.1/servers?limit=1",
-    registries=(
-        Registry("api.nova_services", "/v2.1/os-services", "services", ("binary", "host", "state"),
-                 programs=("nova-conductor", "nova-scheduler"), headers=_MICROVERSION),
-        # Unlike the list of services, it has only computes that are mapped to a cell.
-        Registry(service_registry.HYPERVISORS, "/v2.1/os-hypervisors", "hypervisors",
-                 ("", "hypervisor_hostname", "state", "status"), headers=_MICROVERSION)),
+    registries=(Registry("api.nova_services", "/v2.1/os-services", "services", ("binary", "host", "state"),
+                         programs=("nova-conductor", "nova-scheduler"), headers=_MICROVERSION),),
     pins_rpc=(UNIT, CONDUCTOR_UNIT, SCHEDULER_UNIT),
     resources=(resources.SERVER,), jobs=("server",), work=nova_work.WORK,
     purge=_PURGE,

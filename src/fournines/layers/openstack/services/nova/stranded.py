@@ -101,7 +101,7 @@ class Compute:
 
 def _query(cluster: Cluster, nodes: Collection[str]) -> str:
     """A row for each server, or one without a server for an empty compute."""
-    service = (f"s.forced_down IS TRUE OR {zones.SILENT_S} > {zones.down_after_s(cluster)},"
+    service = (f"{zones.is_down(cluster)},"
                " s.disabled IS TRUE, COALESCE(s.disabled_reason, ''),"
                f" (SELECT COUNT(*) {_EVACUATIONS} AND m.status IN {sql_list((*_UNDER_WAY, 'done'))})")
     server = ("i.uuid, COALESCE(i.display_name, ''), i.project_id,"
