@@ -127,7 +127,7 @@ def test_all_computes_agents_restart_at_once(full: ControlPlane) -> None:
 def test_it_is_restored_with_whole_lists(full: ControlPlane, tmp_path) -> None:
     def listed() -> dict[str, list[str]]:
         return {kind: sorted(openstack(full, *kind.split(), "-fvalue", "-cID").split())
-                for kind in ("server list --limit -1 --no-name-lookup", "port list", "router list")}
+                for kind in ("server list --no-name-lookup", "port list", "router list")}
 
     create_instance(full, with_volume=False)
     before = listed()
