@@ -70,7 +70,8 @@ def test_every_daemon_and_hook_names_a_drill_or_a_test_that_exists():
 
 def test_troubleshooting_names_real_invariants():
     page = (ROOT / "docs" / "how-to" / "troubleshooting.md").read_text(encoding="utf-8")
-    cells = re.findall(r"^\|[^|]+\|([^|]+)\|[^|]+\|$", page, flags=re.MULTILINE)
+    tables = "".join(re.findall(r"(?m)^\| Symptom \| Invariant .*\n(?:\|.*\n)+", page))
+    cells = re.findall(r"^\|[^|]+\|([^|]+)\|[^|]+\|$", tables, flags=re.MULTILINE)
     named = {name for cell in cells for name in re.findall(r"`([^`]+)`", cell)}
     checked = {each.name for each in blueprint(ROOT / "examples" / "cloud.yaml").invariants}
     assert named - checked == {"every Ceph user reaches its pools",      # only with an external Ceph

@@ -14,6 +14,7 @@ from fournines.blueprint import drained
 from fournines.blueprint.snapshot import Absent, Gone, Skipped, Snapshot
 from fournines.engine.status import State, status
 from fournines.engine.verify import exit_code, verify
+from fournines.layers.common.service_registry import USAGE_FIELDS
 from fournines.layers.openstack.services import chosen
 
 EXAMPLES = Path(__file__).parents[3] / "examples"
@@ -68,7 +69,11 @@ class Cloud:
 
     def snapshot(self):
         for probe in self.blueprint.probes:
-            if probe.name in self.lists:
+            if probe.name == HYPERVISORS:
+                lines = [json.dumps([item.get(field) for field in USAGE_FIELDS])
+                         for item in self.lists[HYPERVISORS]]
+                self.set(CONTROLLERS, probe.name, probe.parse({"stdout": "\n".join(lines)}))
+            elif probe.name in self.lists:
                 fields = json.loads(probe.requests["ctl1"].stdin)["lists"]["rows"]["fields"]
                 rows = [[item.get(field) for field in fields] for item in self.lists[probe.name]]
                 self.set(CONTROLLERS, probe.name, probe.parse({"stdout": json.dumps({"rows": rows})}))
