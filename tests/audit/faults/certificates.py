@@ -38,6 +38,7 @@ def pem(days: float, *names: str, serial: int = 1) -> str:
 
 
 BIND = "listen api\n bind 10.0.0.100:5000 ssl crt /etc/haproxy/tls/api.pem\n"
+PUBLIC_BIND = " bind 192.0.2.10:5000 ssl crt /etc/nova/tls.crt\n"
 BASED = "global\n crt-base /etc/haproxy\nlisten api\n bind :5000 ssl crt tls\n"
 BROKER = "ssl_options.certfile = /etc/rabbitmq/tls/broker.pem\n"
 URL = "[keystone_authtoken]\nauth_url = https://"
@@ -70,6 +71,13 @@ FAULTS = (
            "nova": f"{URL}api.cloud.example:5000/v3\n"},
           {"haproxy": BIND, "haproxy-pem": pem(300, "*.cloud.example"),
            "nova": f"{URL}api.cloud.example:5000/v3\n"}),
+    Fault("SEC001",
+          {"haproxy": BIND.replace("api.pem\n", "api.pem  <--\n") + PUBLIC_BIND,
+           "haproxy-pem": pem(300, "10.0.0.100"), "nova-pem": pem(300, "other.example"),
+           "nova": f"{URL}cloud.example:5000\n"},
+          {"haproxy": BIND + PUBLIC_BIND,
+           "haproxy-pem": pem(300, "10.0.0.100"), "nova-pem": pem(300, "cloud.example"),
+           "nova": f"{URL}cloud.example:5000\n"}),
     Fault("AUD002",
           {"haproxy-pem": "#\n-----BEGIN CERTIFICATE-----  <--\nabc=\n-----END CERTIFICATE-----\n"},
           {"haproxy-pem": "-----BEGIN PRIVATE KEY-----\nabc=\n-----END PRIVATE KEY-----\n"}),

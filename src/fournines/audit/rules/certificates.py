@@ -53,21 +53,20 @@ def _together(found: tuple[Presented, ...]) -> Iterator[Hit]:
 
 
 def _for_other_names(cloud: Cloud, found: tuple[Presented, ...]) -> Iterator[Hit]:
-    """At least one certificate of a listener must cover the name that its clients use."""
-    listeners: dict[tuple[str, int], dict[str, list[Presented]]] = {}
-    for each in found:
-        if each.bind is not None and each.bind.port is not None:
-            nodes = listeners.setdefault((each.bind.address, each.bind.port), {})
-            nodes.setdefault(each.node, []).append(each)
+    """On each node, a certificate at the clients' port must cover the name that they use. A DNS name may
+    stand for any of the node's addresses, such as the public or the internal VIP."""
     for host, port in dict.fromkeys(_asked(cloud)):
-        for (address, own), nodes in listeners.items():
-            if own != port or (_is_address(host) and address not in (host, "*")):
+        by_node: dict[str, list[Presented]] = {}
+        for each in found:
+            if each.bind is None or each.bind.port != port:
                 continue
-            for node, choice in nodes.items():
-                if not any(each.leaf.covers(host) for each in choice):
-                    yield Hit(choice[0].at,
-                              f"clients connect to {host}:{port}, but the certificate on {node} is for "
-                              f"{', '.join(choice[0].leaf.names) or 'no name'}")
+            if not _is_address(host) or each.bind.address in (host, "*"):
+                by_node.setdefault(each.node, []).append(each)
+        for node, choice in by_node.items():
+            if not any(each.leaf.covers(host) for each in choice):
+                names = dict.fromkeys(name for each in choice for name in each.leaf.names)
+                yield Hit(choice[0].at, f"clients connect to {host}:{port}, but the certificate on {node} is "
+                                        f"for {', '.join(names) or 'no name'}")
 
 
 def _asked(cloud: Cloud) -> Iterator[tuple[str, int]]:
