@@ -51,6 +51,7 @@ def _config(site: Site, node: Node) -> ini.Document:
     has_nova, has_designate = (name in settings.spec_of(cluster).services for name in ("nova", "designate"))
     dns = {"url": f"{cluster.tls.login_scheme}://{settings.internal_host(site)}:{designate.PORT}/v2",
            **oslo.login(site, "neutron")}
+    client = {**oslo.login(site, "neutron"), "region_name": oslo.region(cluster), "endpoint_type": "internal"}
     return ini.oslo({
         "DEFAULT": {
             "use_stderr": True,
@@ -71,8 +72,8 @@ def _config(site: Site, node: Node) -> ini.Document:
         **SERVICE.database_sections(site),
         **({"designate": dns} if has_designate else {}),
         "keystone_authtoken": SERVICE.authtoken(site),
-        "nova": {**oslo.login(site, "neutron"), "region_name": oslo.region(cluster),
-                 "endpoint_type": "internal"},
+        "nova": client,
+        **({"placement": client} if has_nova else {}),   # it looks there for each segment that it deletes
         "oslo_concurrency": {"lock_path": "/var/lib/neutron/lock"},
         "oslo_middleware": {"enable_proxy_headers_parsing": True},
         **oslo.without_default(messaging),
