@@ -25,6 +25,8 @@ pytestmark = pytest.mark.on_lab("size")
 ROUTERS, INSTANCES, PORTS = 100, 1000, 60   # with a port for each, the fill takes hours on two cores
 FILL = EXAMPLES.parent / "benchmarks" / "size" / "fill.py"
 CONTROLLERS, COMPUTES = ("ctl1", "ctl2", "ctl3"), ("cmp1", "cmp2")
+# At this size, two cores cannot also serve an upload every 5 s, even before the fault. The jobs upload images.
+JOBS = ("--jobs", "--job-pause", "30s", "--skip", "images")
 BROKER = "rabbitmq-server.service"
 DOWN_S, REPORT_S = 240, 30   # Nova's service_down_time and report_interval at this size
 STATES = ("SELECT vm_state, task_state, power_state, COUNT(*) FROM nova.instances"
@@ -103,7 +105,7 @@ def test_the_vip_holder_loses_power_while_jobs_run(full: ControlPlane) -> None:
     """A gap on a host without idle CPU is unknown, and does not fail this test."""
     survivor = next(name for name in CONTROLLERS if name != full.holder("vip internal"))
     with no_compute_down(full, survivor):
-        done = full.run("drill", "run", "power-off-vip-holder", full.file, "--jobs", "--json", timeout_s=3600)
+        done = full.run("drill", "run", "power-off-vip-holder", full.file, *JOBS, "--json", timeout_s=3600)
         assert done.out, done.err
         not_true = [verdict for verdict in json.loads(done.out)["verdicts"] if verdict["truth"] != "true"]
         print(json.dumps(not_true, indent=1))
