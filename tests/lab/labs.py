@@ -139,6 +139,10 @@ layers:
 BY_RELEASE: Mapping[str, Callable[[str], Recipe]] = {"controllers": _controllers, "groups": _groups}
 """The labs whose tests run once for each of ``RELEASES``."""
 
+# The lab has one of the four workers that 52 computes get, so it takes a quarter of their periodic requests.
+_SELDOM = ("config: {nova: {DEFAULT: {heal_instance_info_cache_interval: 960,"
+           " update_resources_interval: 960}}}")
+
 LABS: Mapping[str, Recipe] = {
     "controllers": _controllers(RELEASES[0]),
     # The example's short timers are the likeliest to take slowness for a failure.
@@ -166,7 +170,9 @@ layers:
         "  database: {}": "  membership: {fencing: lab}\n  instances: {recover: true}\n  database: {}"}),
     # It is named as the lab cloud, so that with KEEP_LAB it can be grown from that one.
     "size": Recipe(_CLOUD, {"cluster: cloud": "cluster: cloudtest", "172.24.4.100-": "172.24.4.30-",
-                            "    hypervisor: qemu": "    simulated: 50\n    hypervisor: qemu"}),
+                            "    hypervisor: qemu": "    simulated: 50\n    hypervisor: qemu",
+                            "{name: cmp1,": f"{{name: cmp1, {_SELDOM},",
+                            "{name: cmp2,": f"{{name: cmp2, {_SELDOM},"}),
     "monitoring": Recipe(_CLOUD, {"cluster: cloud": "cluster: cloudtest",
                                   "  # lab; real hosts write monitoring: {}":
                                   '  monitoring: {webhooks: ["http://192.168.52.254:9095/"]}'}),
