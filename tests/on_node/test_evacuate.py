@@ -24,10 +24,13 @@ class Nova:
     reason: str | None = None
     refusal: ApiError | None = None
     changes: list = field(default_factory=list)
+    change_takes_s: float = 0.0
 
-    def ask(self, method, url, body, _headers):
+    def ask(self, method, url, body, _headers, timeout_s):
         if method != "GET":
             self.changes.append(body)
+            if self.change_takes_s > timeout_s:
+                raise ApiError(0, "timed out")
             if self.refusal:
                 raise self.refusal
             return {}, None
@@ -98,3 +101,9 @@ def test_an_operators_own_reason_is_kept(nova):
     host().disable()
     host().enable()
     assert nova.changes == []
+
+
+def test_a_release_outlasts_novas_wait_for_a_compute_that_is_still_starting(nova):
+    nova.reason, nova.change_takes_s = nova_host.HELD, 70.0
+    host().release()
+    assert nova.changes == [{"status": "enabled"}]

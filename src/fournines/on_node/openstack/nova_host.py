@@ -26,10 +26,12 @@ from urllib.parse import quote
 
 from fournines.on_node.lib.errors import reported
 from fournines.on_node.lib.keystone import cached_login
-from fournines.on_node.lib.rest import ApiError, Json, ask
+from fournines.on_node.lib.rest import TIMEOUT_S, ApiError, Json, ask
 
 REASON, HELD = "drained by fournines", "disabled by fournines for a restart"
 ARRIVE_S = 5.0   # until an instance that has just been scheduled shows its host, or an event takes effect
+# Nova tells the compute of a change to its service. It waits a minute for one that is still starting.
+UPDATE_S = 240.0
 RUNNING, PAUSED = 1, 3   # nova.compute.power_state
 
 
@@ -46,8 +48,8 @@ class Host:
         self._service = own[0]
         self._others = [each for each in services if each is not own[0]]
 
-    def _ask(self, method: str, path: str, body: Json | None = None) -> Json:
-        return ask(method, self._url + path, body, self._headers)[0]
+    def _ask(self, method: str, path: str, body: Json | None = None, timeout_s: float = TIMEOUT_S) -> Json:
+        return ask(method, self._url + path, body, self._headers, timeout_s)[0]
 
     def _servers(self) -> list[Json]:
         query = f"/servers/detail?all_tenants=1&host={quote(self._service['host'])}"
@@ -98,7 +100,7 @@ class Host:
             self._update({"status": "enabled"})
 
     def _update(self, body: Json) -> None:
-        self._ask("PUT", f"/os-services/{self._service['id']}", body)
+        self._ask("PUT", f"/os-services/{self._service['id']}", body, UPDATE_S)
 
     def migrate(self, *only: str) -> None:
         """One instance that Nova refuses does not keep the others here."""
