@@ -25,7 +25,7 @@ pytestmark = pytest.mark.on_lab("size")
 ROUTERS, INSTANCES, PORTS = 100, 1000, 60   # with a port for each, the fill takes hours on two cores
 FILL = EXAMPLES.parent / "benchmarks" / "size" / "fill.py"
 CONTROLLERS, COMPUTES = ("ctl1", "ctl2", "ctl3"), ("cmp1", "cmp2")
-# At this size, two cores cannot also serve an upload every 5 s, even before the fault. The jobs upload images.
+# At this size, two cores cannot also serve an upload every 5 s. The jobs upload images.
 JOBS = ("--jobs", "--job-pause", "30s", "--skip", "images")
 BROKER = "rabbitmq-server.service"
 DOWN_S, REPORT_S = 240, 30   # Nova's service_down_time and report_interval at this size
