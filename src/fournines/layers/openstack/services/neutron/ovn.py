@@ -73,7 +73,7 @@ def _config(site: Site, node: Node) -> ini.Document:
         **({"designate": dns} if has_designate else {}),
         "keystone_authtoken": SERVICE.authtoken(site),
         "nova": client,
-        **({"placement": client} if has_nova else {}),   # it looks there for each segment that it deletes
+        **({"placement": client} if has_nova else {}),   # the segments plugin deletes resource providers
         "oslo_concurrency": {"lock_path": "/var/lib/neutron/lock"},
         "oslo_middleware": {"enable_proxy_headers_parsing": True},
         **oslo.without_default(messaging),
