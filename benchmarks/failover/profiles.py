@@ -13,7 +13,7 @@ from fournines.cluster.timers import Timers
 OURS = "fournines"
 _FILE = Path(__file__).with_name("profiles.yaml")
 _DEFAULTS = "component defaults"
-_LISTENERS = ("api", "database", "cache", "messaging")
+_LISTENERS = ("api", "database", "messaging")
 
 
 @dataclass(frozen=True, slots=True)

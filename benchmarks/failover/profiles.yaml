@@ -4,12 +4,12 @@
 #
 # `values` is what the project sets. `defaults` is what it leaves at the `component defaults` below. `left
 # out` lists differences that timers cannot express: for example, a VIP that Pacemaker moves in that project
-# is moved by Keepalived here, which is faster. `*` matches every HAProxy listener, and an exact name
-# overrides it.
+# is moved by Keepalived here, which is faster. `*` matches HAProxy's listeners for APIs, the database and
+# the broker, and an exact name overrides it.
 #
-# `values` holds what the project sets; `defaults` names what it leaves to the component, by the names of the second
-# table. `left out` says what of the project is not told by a timer: where the VIP is Pacemaker's it is ours here, which
-# is faster. A pattern stands for all listeners of HAProxy; what is written without one has the last word.
+# The cache keeps our timers in every profile, in oslo.cache and in HAProxy. The other projects give their clients
+# a list of memcached servers, and lose only a part of the cache. With their timers, our single active memcached
+# would be out of use for minutes. Fournines' own daemons stay on too. Both choices favour the other projects.
 
 kolla-ansible:
   source: openstack/kolla-ansible 1a681814e (2026-08-19), roles haproxy-config, loadbalancer, rabbitmq, mariadb
@@ -29,7 +29,7 @@ kolla-ansible:
     haproxy.api.client: 60s
     haproxy.api.server: 60s
     oslo.db.recycle: 10s
-  defaults: [haproxy.*.fastinter, haproxy.*.downinter, galera, rabbitmq, tcp, oslo]
+  defaults: [haproxy.*.fastinter, haproxy.*.downinter, galera, rabbitmq, tcp, oslo, ceph, ovn]
   left out: [ProxySQL in front of Galera since 2025.1, VRRP version 2 with multicast, streams for fanout]
 
 openstack-ansible:
@@ -52,7 +52,7 @@ openstack-ansible:
     rabbitmq.heartbeat: 640s
     tcp.retries2: 8
     oslo.db.recycle: 600s
-  defaults: [haproxy.*.fastinter, haproxy.*.downinter, haproxy.*.check, galera, rabbitmq, tcp, oslo]
+  defaults: [haproxy.*.fastinter, haproxy.*.downinter, haproxy.*.check, galera, rabbitmq, tcp, oslo, ceph, ovn]
   left out: [the VIP goes back to the first node, API checks are TCP only since 2026.1, gateway ping in VRRP]
 
 tripleo:
@@ -68,7 +68,7 @@ tripleo:
     haproxy.api.client: 120s
     haproxy.api.server: 120s
     rabbitmq.net_ticktime: 15s
-  defaults: [haproxy.*.fastinter, haproxy.*.downinter, galera, rabbitmq, tcp, oslo]
+  defaults: [haproxy.*.fastinter, haproxy.*.downinter, galera, rabbitmq, tcp, oslo, ceph, ovn]
   left out: [the VIP is Pacemaker's with a token of 10 s, no redispatch, partitions ignored by RabbitMQ]
 
 charms:
@@ -80,7 +80,7 @@ charms:
     haproxy.api.client: 90s
     haproxy.api.server: 90s
   defaults: [haproxy.*.inter, haproxy.*.fall, haproxy.*.check, haproxy.*.fastinter, haproxy.*.downinter, galera, rabbitmq, tcp,
-             oslo]
+             oslo, ceph, ovn]
   left out: [the VIP is Pacemaker's with a token of 3 s, checks are TCP only, InnoDB Cluster in place of Galera]
 
 fuel:
@@ -99,7 +99,7 @@ fuel:
     haproxy.http_request: 20s
     haproxy.api.client: 60s
     haproxy.api.server: 60s
-  defaults: [galera, rabbitmq, tcp, oslo]
+  defaults: [galera, rabbitmq, tcp, oslo, ceph, ovn]
   left out: [the VIP is Pacemaker's, quorum ignored, mirrored queues]
 
 guide:
@@ -122,7 +122,7 @@ guide:
     haproxy.api.server: 60s
     oslo.messaging.retry_interval: 1s
     oslo.messaging.retry_backoff: 2s
-  defaults: [haproxy.*.fastinter, haproxy.*.downinter, galera, rabbitmq, tcp, oslo]
+  defaults: [haproxy.*.fastinter, haproxy.*.downinter, galera, rabbitmq, tcp, oslo, ceph, ovn]
   left out: [mirrored queues, all database members take writes, no health endpoint for Galera]
 
 component defaults:
@@ -135,6 +135,7 @@ component defaults:
   galera.inactive_timeout: 15s
   galera.keepalive_period: 1s
   galera.inactive_check_period: 500ms
+  galera.join_retrans_period: 1s
   galera.install_timeout: 7500ms
   galera.peer_timeout: 3s
   rabbitmq.net_ticktime: 60s
@@ -154,7 +155,16 @@ component defaults:
   oslo.messaging.heartbeat_timeout: 60s
   oslo.messaging.retry_backoff: 2s
   oslo.messaging.kombu_reconnect_delay: 1s
-  oslo.cache.socket_timeout: 1s
-  oslo.cache.dead_retry: 300s
-  oslo.cache.pool_connection_get_timeout: 10s
   oslo.auth.http_timeout: 60s
+  ceph.osd_heartbeat_grace: 20s
+  ceph.osd_heartbeat_interval: 6s
+  ceph.osd_mon_report_interval: 5s
+  ceph.mon_lease: 5s
+  ceph.mon_election_timeout: 5s
+  ceph.paxos_propose_interval: 1s
+  ceph.mon_client_ping_interval: 10s
+  ceph.mon_client_ping_timeout: 30s
+  ceph.mon_client_hunt_interval: 3s
+  ceph.objecter_timeout: 10s
+  ceph.objecter_tick_interval: 5s
+  ovn.bfd_min_rx: 1s

@@ -8,8 +8,9 @@ for five minutes after it, which would slow the next drills.
 Run folders are kept under runs/. --keep FILE appends one line per run for table.py, and skips runs that the
 file already has. With --within 90m, a series can be spread over several sittings.
 
-Needs root. The lab has its own cluster name, is built if it is missing, and stays up with our timers. The
-script refuses to start while another lab is up.
+Needs root. The lab has its own cluster name, is built if it is missing, and stays up with our timers.
+With --file, the lab of that copy of the example is used instead, and the file is rewritten. The script
+refuses to start while another lab is up.
 """
 
 from __future__ import annotations
@@ -38,8 +39,8 @@ from fournines.operations.context import open_cluster
 
 ROOT = Path(__file__).resolve().parents[2]
 EXAMPLES = ROOT / "examples"
-FOURNINES = ROOT / ".venv" / "bin" / "fournines"
-WORK = ROOT / "build" / "failover"
+FOURNINES = (sys.executable, "-m", "fournines")
+OWN_FILE = ROOT / "build" / "failover" / "cluster.yaml"
 CLUSTER = "failover"
 TRIES = 3
 
@@ -53,24 +54,25 @@ def main(arguments: Sequence[str]) -> int:
         sys.exit(f"unknown profiles: {', '.join(unknown)}; choose from: {', '.join(known)}")
     end = time.monotonic() + (duration("--within", options.within, "24h") if options.within else math.inf)
     before = list(read(options.keep)) if options.keep is not None and options.keep.exists() else []
-    _refuse_other_labs()
+    file = options.file or _copy(example)
+    _refuse_other_labs(open_cluster(file).cluster.name)
     rounds = list(missing(before, options.example, options.profiles, options.drill, options.times))
-    _set(example, known[rounds[0][1] if rounds else OURS])
-    subprocess.run([FOURNINES, "lab", "up", _file()], check=True)
+    _set(file, known[rounds[0][1] if rounds else OURS])
+    subprocess.run([*FOURNINES, "lab", "up", file], check=True)
     runs: list[Run] = []
     try:
         for number, name, drills in rounds:
             if time.monotonic() > end:
                 break
-            _apply(example, known[name])
+            _apply(file, known[name])
             for drill in drills:
-                run = _drill(known[name], drill, options)
+                run = _drill(file, known[name], drill, options)
                 runs.append(run)
                 print(f"round {number}, {run.line()}", flush=True)
                 if options.keep is not None:
                     keep(run, options.keep)
     finally:
-        _apply(example, known[OURS])
+        _apply(file, known[OURS])
     print(summary(runs, known))
     ours = [run for run in runs if run.profile == OURS]
     if ours:
@@ -78,9 +80,9 @@ def main(arguments: Sequence[str]) -> int:
     return 0 if all(run.kept for run in ours) else 1
 
 
-def _refuse_other_labs() -> None:
+def _refuse_other_labs(own: str) -> None:
     """Another lab shares the CPUs and would lengthen every gap without showing in the results."""
-    if others := sorted(lab.name for lab in Paths().labs.glob("*") if lab.name != CLUSTER):
+    if others := sorted(lab.name for lab in Paths().labs.glob("*") if lab.name != own):
         sys.exit(f"another lab is up and would slow this one down: {', '.join(others)}\n"
                  "take it down first: fournines lab down FILE")
 
@@ -101,6 +103,7 @@ def _options(arguments: Sequence[str]) -> argparse.Namespace:
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("times", nargs="?", type=int, default=5, help="rounds")
     parser.add_argument("--example", default="three-controllers", metavar="NAME", help="one of examples/")
+    parser.add_argument("--file", type=Path, help="a copy of that example, whose lab is used")
     parser.add_argument("--profiles", nargs="+", default=[OURS], metavar="NAME", help="from profiles.yaml")
     parser.add_argument("--drill", nargs="+", default=["power-off-vip-holder"], metavar="NAME",
                         help="see fournines drill list")
@@ -113,57 +116,60 @@ def _options(arguments: Sequence[str]) -> argparse.Namespace:
     return parser.parse_args(arguments)
 
 
-def _file() -> Path:
-    return WORK / "cluster.yaml"
-
-
-def _set(example: Path, profile: Profile) -> None:
-    """Write the example's cluster file with the profile's timers. It gets another cluster name, because the
-    secrets of the example's own lab are stored beside the example."""
-    WORK.mkdir(parents=True, exist_ok=True)
-    yaml = YAML()
-    cluster = yaml.load(example.read_text(encoding="utf-8"))
+def _copy(example: Path) -> Path:
+    """It gets another cluster name, because the secrets of the example's own lab are stored beside it."""
+    OWN_FILE.parent.mkdir(parents=True, exist_ok=True)
+    cluster = YAML().load(example)
     cluster["cluster"] = CLUSTER
+    YAML().dump(cluster, OWN_FILE)
+    return OWN_FILE
+
+
+def _set(file: Path, profile: Profile) -> None:
+    """Replace the cluster file's timers and balance algorithm with the profile's."""
+    cluster = YAML().load(file)
+    cluster.pop("overrides", None)
     if profile.overrides:
         cluster["overrides"] = dict(profile.overrides)
-    if profile.balance and "loadbalancer" in cluster["layers"]:
-        cluster["layers"]["loadbalancer"]["balance"] = profile.balance
-    with _file().open("w", encoding="utf-8") as file:
-        yaml.dump(cluster, file)
+    if (balancer := cluster["layers"].get("loadbalancer")) is not None:
+        balancer.pop("balance", None)
+        if profile.balance:
+            balancer["balance"] = profile.balance
+    YAML().dump(cluster, file)
 
 
-def _apply(example: Path, profile: Profile) -> None:
+def _apply(file: Path, profile: Profile) -> None:
     """Apply a profile. Steps are refused while a member is still recovering, so wait and retry."""
-    _set(example, profile)
+    _set(file, profile)
     for _ in range(TRIES):
-        done = subprocess.run([FOURNINES, "apply", _file(), "--json"], capture_output=True, text=True,
+        done = subprocess.run([*FOURNINES, "apply", file, "--json"], capture_output=True, text=True,
                               check=False)
         if not done.returncode:
             return
-        _wait_until_healthy()
+        _wait_until_healthy(file)
     failed = "\n".join(line for line in done.stdout.splitlines() if "Failed" in line)
     sys.exit(f"{profile.name} cannot be applied: {failed or done.stderr[-2000:]}")
 
 
-def _wait_until_healthy() -> None:
-    subprocess.run([FOURNINES, "verify", "--wait", "5m", _file()], stdout=subprocess.DEVNULL, check=True)
+def _wait_until_healthy(file: Path) -> None:
+    subprocess.run([*FOURNINES, "verify", "--wait", "10m", file], stdout=subprocess.DEVNULL, check=True)
 
 
-def _drill(profile: Profile, drill: str, options: argparse.Namespace) -> Run:
+def _drill(file: Path, profile: Profile, drill: str, options: argparse.Namespace) -> Run:
     """Run a drill, and retry if it was refused. A slow probe of a cluster that has just recovered can cause a
     refusal, and no fault is injected then."""
     for _ in range(TRIES):
-        run = _tried(profile, drill, options)
+        run = _tried(file, profile, drill, options)
         if run is not None:
             return run
-        _wait_until_healthy()
+        _wait_until_healthy(file)
     sys.exit(1)
 
 
-def _tried(profile: Profile, drill: str, options: argparse.Namespace) -> Run | None:
+def _tried(file: Path, profile: Profile, drill: str, options: argparse.Namespace) -> Run | None:
     longer = ["--watch", options.watch] if options.watch else []
     additions_s = million_additions_s()
-    process = subprocess.Popen([FOURNINES, "drill", "run", drill, _file(), "--json", *longer],
+    process = subprocess.Popen([*FOURNINES, "drill", "run", drill, file, "--json", *longer],
                                stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
     try:
         out, err = process.communicate()

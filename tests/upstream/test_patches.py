@@ -9,7 +9,7 @@ from fournines.layers.openstack.services import designate
 
 COVERS = ("on_node/nova_compute/nova_compute.py", "on_node/openstack/ceilometer_polling.py",
           "on_node/openstack/octavia_providers.py", "on_node/openstack/designate_central.py",
-          "on_node/openstack/nova_hostnames.py")
+          "on_node/openstack/nova_hostnames.py", "on_node/openstack/fournines_tls_errors.py")
 NOVA = """
 import os, threading
 os.environ["OS_NOVA_DISABLE_EVENTLET_PATCHING"] = "false"
@@ -140,3 +140,46 @@ def test_the_process_of_designate_that_takes_requests_has_the_locks(sandbox, eve
     is_patched = "/usr/lib/fournines/bin/designate-central" in paths
     assert outcome("designate.cmd.central") == ("another process" if is_patched else "works")
     assert outcome("fournines.on_node.openstack.designate_central") == "works"
+
+
+DEAD_CONNECTION = """
+{prelude}
+import contextlib, socket, ssl, struct, threading
+server = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+server.load_cert_chain("/tmp/tls.pem")
+client = ssl.create_default_context(cafile="/tmp/tls.pem")
+listener = socket.create_server(("127.0.0.1", 0))
+
+def pair():
+    accepted = []
+    thread = threading.Thread(
+        target=lambda: accepted.append(server.wrap_socket(listener.accept()[0], server_side=True)))
+    thread.start()
+    near = client.wrap_socket(socket.create_connection(listener.getsockname()), server_hostname="test")
+    thread.join()
+    return near, accepted[0]
+
+(dead, gone), (healthy, far) = pair(), pair()
+far.send(b"session tickets are read first")
+healthy.recv(100)
+gone.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+gone.close()
+for _ in range(3):
+    with contextlib.suppress(OSError):
+        dead.send(b"request")
+healthy.settimeout(0.1)
+try:
+    healthy.recv(1)
+except OSError as error:
+    print("waits" if isinstance(error, TimeoutError) else "fails")
+"""
+
+
+@pytest.mark.parametrize("threads", ["", "import eventlet; eventlet.monkey_patch()"])
+def test_a_dead_tls_connection_fails_no_healthy_one(sandbox, threads):
+    sandbox.run("openssl", "req", "-x509", "-newkey", "rsa:2048", "-noenc", "-subj", "/CN=test",
+                "-keyout", "/tmp/tls.pem", "-out", "/tmp/tls.pem")
+    hook = "from fournines.on_node.openstack.fournines_tls_errors import install; install()\n"
+    outcomes = [sandbox.python(DEAD_CONNECTION.format(prelude=prelude + threads)).split()[-1]
+                for prelude in ("", hook)]
+    assert outcomes == ["fails", "waits"]

@@ -16,7 +16,7 @@ from fournines.blueprint.requests import NODE_PYTHON, Request, Run, WriteFile
 
 FOLDER = Path(__file__).parents[1] / "on_node"
 _PACKAGE = "fournines.on_node"
-_SENT, _LAUNCHERS = "/run/fournines-scripts", "/usr/lib/fournines/bin"
+_SENT, LAUNCHERS = "/run/fournines-scripts", "/usr/lib/fournines/bin"
 # Parsing the programs would add 0.2 s to every command. A test compares the result with the parser's.
 _IMPORT = re.compile(rf"^ *from ({re.escape(_PACKAGE)}[\w.]*) import (\([^)]*\)|[^#\n]*)", re.MULTILINE)
 _QUOTES = "'''"
@@ -61,7 +61,7 @@ def launcher(folder: str, program: str) -> NodeFile:
     program's name and interpreter, because oslo and the journal name a process after its file."""
     stock = PurePosixPath(program)
     text = source(folder, f"{stock.name.replace('-', '_')}.py")
-    return NodeFile(f"{_LAUNCHERS}/{stock.name}", f"#!{stock.with_name('python')}\n{text}".encode(), 0o755)
+    return NodeFile(f"{LAUNCHERS}/{stock.name}", f"#!{stock.with_name('python')}\n{text}".encode(), 0o755)
 
 
 def run_once(folder: str, name: str, *arguments: str, python: tuple[str, ...] = NODE_PYTHON, stdin: str = "",

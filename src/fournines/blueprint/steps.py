@@ -92,7 +92,7 @@ class Step:
     """By node: a FIRST step that moves its role away just before the requests. It is left out unless its
     precondition holds, so that a broken cluster can still be repaired."""
     group: str = ""
-    """Rolling steps of one group and wave change each node together."""
+    """Rolling steps of one group change each node together, unless they wait for each other."""
     notice: str = ""
     """What tenants notice of it, for plans. Empty if other members take over."""
     pause: Mapping[str, Pause] = field(default_factory=dict)

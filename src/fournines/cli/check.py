@@ -241,7 +241,7 @@ def _show_good(opened: Opened, warnings: Sequence[Finding]) -> None:
                                  for each, placed in located))
         good = f"good, with {count(len(warnings), 'warning')}"
     target_s = cluster.recovery.recover_within_s
-    late_paths = dict.fromkeys(chain.path for chain in data_path.late_chains(cluster, target_s))
+    late_paths = dict.fromkeys(chain.path for chain in data_path.late(opened.timers.chains, target_s))
     exceptions = f", except: {', '.join(late_paths)}" if late_paths else ""
     print(f"{opened.file}: {good}: cluster {cluster.name}, {_nodes_by_role(opened)}\n"
           f"layers: {', '.join(cluster.layers)}; recovers within {target_s:g} s{exceptions}")

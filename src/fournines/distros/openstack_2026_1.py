@@ -32,7 +32,8 @@ def release_in(environment: Environment) -> Release:
         programs=f"{environment.root}/bin", python=(f"{environment.link}/bin/python", "-I"),
         renamed={("cache", "memcache_socket_timeout"): "socket_timeout"},
         upgrades_from={"2025.1": _BEFORE.projects},
-        unsupported_layers=_BEFORE.unsupported_layers, successors=_BEFORE.successors, company_logins=True)
+        unsupported_layers=_BEFORE.unsupported_layers, successors=_BEFORE.successors, company_logins=True,
+        sets_bfd=True)
 
 
 @cache

@@ -67,6 +67,8 @@ class Release:
 
     company_logins: bool = False
     """Whether Keystone is offered with LDAP domains and OpenID Connect."""
+    sets_bfd: bool = False
+    """Whether Neutron has options for the BFD sessions between OVN's chassis."""
     cannot_return: Names = ()
     """The services with ``can_return`` that write, in this release, what the one before cannot read."""
     broken_checks: Names = ()

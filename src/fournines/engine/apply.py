@@ -93,7 +93,8 @@ class _Run:
         self._plan, self._blueprint, self._nodes, self._tell, self._stop = plan, blueprint, nodes, tell, stop
         self._acting = Acting(blueprint, nodes, tell, stop, work_timeout_s)
         self._steps = {step.name: step for step in blueprint.steps}
-        self._needs = blueprint.needs
+        needs, planned = blueprint.needs, {step.name for step in plan.steps}
+        self._before = {step.name: graph.ancestors(needs, step.name) & planned for step in plan.steps}
         self._outcomes: dict[tuple[str, str], ActionOutcome] = {}
         self._failed_steps: set[str] = set()
         self._skipped_nodes: set[str] = set()
@@ -151,12 +152,12 @@ class _Run:
                           skipped_nodes=tuple(sorted(self._skipped_nodes)))
 
     def _groups(self) -> Iterable[Sequence[PlannedStep]]:
-        """The steps that run as one. Those of one wave cannot wait for each other."""
+        """The steps that run as one. Those of one level cannot wait for each other."""
+        levels = {name: number for number, names in enumerate(graph.levels(self._before)) for name in names}
         groups: dict[tuple[int, str], list[PlannedStep]] = {}
-        for number, wave in enumerate(self._plan.waves):
-            for planned in wave.steps:
-                group = "" if planned.batch else self._steps[planned.name].group
-                groups.setdefault((number, group or planned.name), []).append(planned)
+        for planned in self._plan.steps:
+            group = "" if planned.batch else self._steps[planned.name].group
+            groups.setdefault((levels[planned.name], group or planned.name), []).append(planned)
         return groups.values()
 
     async def _group(self, steps: Sequence[PlannedStep]) -> None:
@@ -169,7 +170,7 @@ class _Run:
                 self._ended[planned.name].set()
 
     async def _run_when_ready(self, steps: Sequence[PlannedStep]) -> None:
-        ancestors = {name for planned in steps for name in graph.ancestors(self._needs, planned.name)}
+        ancestors = {name for planned in steps for name in self._before[planned.name]}
         before = [name for name in self._ended if name in ancestors]
         for name in before:
             await self._ended[name].wait()

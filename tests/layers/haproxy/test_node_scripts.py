@@ -72,6 +72,24 @@ def test_the_quorum_daemon_detects_and_removes_a_vip(prefix: int, nonlocal_bind:
     assert done.stdout.splitlines() == ["False", "True", "True", "False", "inet 192.0.2.11/24"], done.stderr
 
 
+def test_only_connections_to_the_address_that_are_older_than_its_move_are_ended() -> None:
+    done = in_namespaces(f"""{sys.executable} -B - <<END
+import select, socket, time
+from fournines.on_node.haproxy import dead_connections
+listener = socket.create_server(("", 5000))
+old = [socket.create_connection(("127.0.0.2", 5000)) for _ in range(100)]
+elsewhere = socket.create_connection(("127.0.0.3", 5000))
+time.sleep(0.1)
+moved_s = time.monotonic()
+time.sleep(0.1)
+new = socket.create_connection(("127.0.0.2", 5000))
+print(dead_connections.end("127.0.0.2", moved_s), select.select([*old, elsewhere, new], [], [], 0)[0] == old)
+END""")
+    if "Operation not supported" in done.stderr:
+        pytest.skip("needs a kernel with CONFIG_INET_DIAG_DESTROY")
+    assert done.stdout == "100 True\n", done.stderr
+
+
 def test_the_interface_of_a_network_is_the_one_with_the_node_s_address() -> None:
     done = in_namespaces(f"""
         ip link add left type veth peer name right

@@ -36,6 +36,15 @@ def test_a_holder_needs_a_majority(peers: str, hearing: str, keeps: bool) -> Non
     assert (not router.fault) is keeps
 
 
+@pytest.mark.parametrize(("holder_until_s", "moved_s"), [(2.5, 2.9), (9.0, None)])
+def test_a_vip_moves_only_from_a_silent_holder(holder_until_s: float, moved_s: float | None) -> None:
+    router = router_beside("bc")
+    router.leases["b"] = holder_until_s
+    assert [router.follow_holder(now_s, is_master=False) for now_s in (0, 2.9)] == [None, None]
+    router.leases["c"] = 5.5
+    assert [router.follow_holder(now_s, is_master=False) for now_s in (3, 3.1)] == [moved_s, None]
+
+
 def test_a_daemon_that_stalled_itself_does_not_yield() -> None:
     router = holder_beside("bc")
     router.decide({"b": 0, "c": 0}, 2.9, is_master=True, may_fault=False)

@@ -177,11 +177,12 @@ def test_mounts_are_those_of_a_process_of_the_unit() -> None:
     assert check_script.mounts_of("nobody-starts-this.service") == ""
 
 
-def test_a_draining_service_has_weight_zero_until_it_responds_after_the_restart(
+def test_a_draining_service_has_weight_zero_until_each_worker_responds_after_the_restart(
         cloud: Cloud, settings: Settings, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     mark, account = tmp_path / "leaving", Account(settings, UnitStatus())
     account.log_in()
-    check = ServiceCheck("cinder", cloud.url, replace(settings, marks={"cinder": str(mark)}), account)
+    settings = replace(settings, marks={"cinder": str(mark)}, workers={"cinder": 2})
+    check = ServiceCheck("cinder", cloud.url, settings, account)
     assert check.weight() == "100%"
     mark.touch()
     assert check.weight() == "0%"
@@ -193,6 +194,8 @@ def test_a_draining_service_has_weight_zero_until_it_responds_after_the_restart(
     check.run_once()
     assert check.weight() == "0%"
     cloud.status = 200
+    check.run_once()
+    assert check.weight() == "0%"
     check.run_once()
     assert check.weight() == "100%"
 

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from fournines.on_node.rabbitmq import broker_guard
 from fournines.on_node.rabbitmq.broker_guard import (
     AWAY_S,
     HUNG_S,
@@ -181,3 +182,18 @@ def test_a_broker_stopped_for_its_disk_starts_when_space_is_free(tmp_path: Path)
     assert not has_room_again(short, tmp_path)
     short.write_text("1")
     assert has_room_again(short, tmp_path)
+
+
+@pytest.mark.parametrize(("verdicts", "drained", "sent"), [
+    ((True, True, None, False, False), False, [broker_guard.DRAIN, broker_guard.REVIVE]),
+    ((None, False), False, []), ((True, False), True, [])])
+def test_the_broker_follows_the_verdict_unless_the_operator_has_drained_it(
+        verdicts, drained: bool, sent: list[str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    evaluated: list[str] = []
+    monkeypatch.setattr(broker_guard, "evaluate", lambda address, expressions: evaluated.append(expressions))
+    monkeypatch.setattr(broker_guard, "FOR_VERDICT", tmp_path / "verdict")
+    monkeypatch.setattr(broker_guard, "DRAINED", tmp_path if drained else tmp_path / "missing")
+    for verdict in verdicts:
+        in_maintenance = drained or evaluated[-1:] == [broker_guard.DRAIN]
+        broker_guard.follow_verdict("", replace(HEALTHY, in_maintenance=in_maintenance), is_degraded=verdict)
+    assert evaluated == sent

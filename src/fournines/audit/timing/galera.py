@@ -9,11 +9,10 @@ from fournines.audit.systems.galera import Server, duration_s, servers
 from fournines.audit.timing.balancer import address_moves, hung_server, refused_server, silent_server
 from fournines.audit.timing.chain import HANG, KILL, NODE, Chain, Found, Route, Stage
 from fournines.cluster.timers.formulas import suspected_s
-from fournines.cluster.timers.galera import JOIN_RETRANS_S
 
 _MANUAL = "Galera Cluster documentation, Galera parameters"
 _DEFAULTS_S = {"evs.suspect_timeout": 5.0, "evs.inactive_check_period": 0.5, "evs.keepalive_period": 1.0,
-               "evs.join_retrans_period": JOIN_RETRANS_S}
+               "evs.join_retrans_period": 1.0}
 _BALANCED = ("mysql",)
 
 

@@ -1,37 +1,46 @@
-"""Ceph's failure detection, derived from the recovery target."""
+"""Ceph: how soon a silent OSD is marked down, and how soon clients learn of it.
+
+Each timer is the Ceph option of that name, and none exceeds Ceph's default. A node that loses power may take
+the leading monitor along, so the election and the clients' change of monitor must fit into the grace.
+"""
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from fournines.cluster.timers.definition import Definition, Share
 
+PREFIX = "ceph."
+_OSD = "Ceph documentation, Configuring Monitor/OSD Interaction"
+_MONITOR = "Ceph documentation, Monitor Config Reference"
+_OPTIONS = "Ceph's src/common/options/global.yaml.in"
 
-@dataclass(frozen=True, slots=True)
-class Detection:
-    """Ceph options of the same names, in seconds. None is longer than Ceph's default."""
-
-    osd_heartbeat_grace: int
-    """How long an OSD may be silent before its peers report it."""
-    osd_heartbeat_interval: int
-    osd_mon_report_interval: int
-    """The longest delay of such a report."""
-    mon_lease: int
-    """Monitors call an election after two leases without the leader."""
-    mon_election_timeout: int
-    """How long an election waits for a monitor that does not vote."""
-    mon_client_ping_interval: int
-    mon_client_ping_timeout: int
-    """How long OSDs and clients stay with a silent monitor, and so miss new OSD maps."""
-
-
-def detection(recover_within_s: float) -> Detection:
-    """A node that loses power may take the leading monitor and OSDs with it. The election and the clients'
-    change of monitor run during the heartbeat grace, which gets a third of the target. The rest is for the
-    report, the new OSD map, peering and the backlog. The lower bounds keep a busy host from flapping."""
-    def share(fraction: float, at_least: int, at_most: int) -> int:
-        return max(at_least, min(at_most, round(recover_within_s * fraction)))
-
-    return Detection(
-        osd_heartbeat_grace=share(1 / 3, 8, 20), osd_heartbeat_interval=share(1 / 30, 1, 6),
-        osd_mon_report_interval=share(1 / 30, 1, 5), mon_lease=share(1 / 10, 2, 5),
-        mon_election_timeout=share(1 / 15, 2, 5), mon_client_ping_interval=share(1 / 15, 1, 10),
-        mon_client_ping_timeout=share(1 / 5, 5, 30))
+OF_SERVERS: tuple[Definition, ...] = (
+    Share("ceph.osd_heartbeat_grace", 1 / 3, at_least=4, at_most=20, grain=1, source=_OSD,
+          because="Writes to a silent OSD wait until its peers have missed it for this long. Its lease for "
+                  "reads is 0.8 of this, so it serves none after it has been replaced."),
+    Share("ceph.osd_heartbeat_interval", 1 / 30, at_least=1, at_most=6, grain=1, source=_OSD,
+          because="The grace begins with the first heartbeat that gets no reply."),
+    Share("ceph.osd_mon_report_interval", 1 / 30, at_least=0, at_most=5, grain=1, source=_OSD,
+          because="An OSD holds its reports of failures back for this long. With 0 it sends them at its "
+                  "next tick, within a second."),
+    Share("ceph.mon_lease", 1 / 10, at_least=1, at_most=5, grain=1, source=_MONITOR,
+          because="The monitors call an election after two leases without one of them."),
+    Share("ceph.mon_election_timeout", 1 / 15, at_least=1, at_most=5, grain=1, source=_MONITOR,
+          because="An election waits this long for a monitor that does not vote."),
+    Share("ceph.paxos_propose_interval", 1 / 30, at_least=0.25, at_most=1, source=_MONITOR,
+          because="A failover needs two new OSD maps, and the monitors gather changes this long for each."),
+)
+OF_CLIENTS: tuple[Definition, ...] = (
+    Share("ceph.mon_client_ping_interval", 1 / 15, at_least=1, at_most=10, grain=1, source=_MONITOR,
+          because="A silent monitor is noticed at the next ping."),
+    Share("ceph.mon_client_ping_timeout", 1 / 5, at_least=3, at_most=30, grain=1, source=_OPTIONS,
+          because="OSDs and clients stay this long with a silent monitor, and miss new OSD maps."),
+    Share("ceph.mon_client_hunt_interval", 1 / 10, at_least=1, at_most=3, grain=1, source=_MONITOR,
+          because="Monitors turn clients away during an election, and those try again after this long."),
+    Share("ceph.objecter_timeout", 1 / 10, at_least=1, at_most=10, grain=1, source=_OPTIONS,
+          because="A client asks for the next OSD map only when a request has waited this long. It cancels "
+                  "nothing."),
+    Share("ceph.objecter_tick_interval", 1 / 6, at_least=2, at_most=5, grain=1, source=_OPTIONS,
+          because="How often a client looks for such requests. Each tick also costs one message for each "
+                  "open image."),
+)
+DEFINITIONS = (*OF_SERVERS, *OF_CLIENTS)

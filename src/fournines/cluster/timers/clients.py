@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from fournines.cluster.timers.backends import BACKENDS_WITHIN
 from fournines.cluster.timers.definition import Calculated, Definition, Fixed, Given, Share, to_grain
 from fournines.cluster.timers.timer import Unit, shown
 
@@ -50,10 +51,10 @@ DEFINITIONS: tuple[Definition, ...] = (
                   "serves, and must notice that soon."),
     Fixed("oslo.messaging.rpc_response_timeout", 60, source=f"{_RABBIT}, rpc_response_timeout (default 60)",
           because="Calls may take long. Lost connections are detected by heartbeats, not by this."),
-    Share("oslo.messaging.kombu_reconnect_delay", 1 / 10, at_least=0.1, at_most=1.0,
+    Share("oslo.messaging.kombu_reconnect_delay", 1 / 10, of=BACKENDS_WITHIN, at_least=0.1, at_most=1.0,
           source=f"{_RABBIT}, kombu_reconnect_delay (default 1.0)",
           because="A pause before reconnecting, so that a thousand clients do not arrive at once."),
-    Share("amqp.confirm_timeout", 0.15, at_least=0.5, at_most=10.0,
+    Share("amqp.confirm_timeout", 0.15, of=BACKENDS_WITHIN, at_least=0.5, at_most=10.0,
           source="RabbitMQ consumer acknowledgements and publisher confirms guide: no limit of its own",
           because="A publisher that reconnects before the brokers drop the lost node may never get a "
                   "confirm, and must try another connection. Drills do that, and your own publishers "

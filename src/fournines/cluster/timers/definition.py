@@ -35,6 +35,8 @@ class Given:
     """The names of the timers that the cluster file sets."""
     remote_nodes: bool = False
     """Whether Pacemaker watches the computes."""
+    is_large: bool = False
+    """Whether the cloud has so many computes that its sizes grow."""
 
     def of(self, name: str) -> float:
         """The value of an earlier timer, or the recovery target."""

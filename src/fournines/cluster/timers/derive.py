@@ -3,9 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import count
+from math import ceil
 
+from fournines.cluster import sizes
 from fournines.cluster.fencing_speed import LAB_BMC_S, ORDINARY_BMC_S, power_action_s
 from fournines.cluster.timers import (
+    backends,
+    ceph,
     clients,
     corosync,
     data_path,
@@ -13,6 +18,7 @@ from fournines.cluster.timers import (
     galera,
     haproxy,
     kernel,
+    ovn,
     pacemaker,
     rabbitmq,
     sbd,
@@ -29,10 +35,10 @@ from fournines.cluster.topology import Cluster
 from fournines.errors import ClusterFileError
 from fournines.findings import Finding, Severity
 
-DEFINITIONS: tuple[Definition, ...] = (*vrrp.DEFINITIONS, *haproxy.DEFINITIONS, *synthetic_check.DEFINITIONS,
-                                       *galera.DEFINITIONS, *rabbitmq.DEFINITIONS, *kernel.DEFINITIONS,
-                                       *clients.DEFINITIONS, *corosync.DEFINITIONS, *sbd.DEFINITIONS,
-                                       *pacemaker.DEFINITIONS, *drbd.DEFINITIONS)
+DEFINITIONS: tuple[Definition, ...] = (
+    *backends.DEFINITIONS, *vrrp.DEFINITIONS, *haproxy.DEFINITIONS, *synthetic_check.DEFINITIONS,
+    *galera.DEFINITIONS, *rabbitmq.DEFINITIONS, *kernel.DEFINITIONS, *clients.DEFINITIONS, *ceph.DEFINITIONS,
+    *ovn.DEFINITIONS, *corosync.DEFINITIONS, *sbd.DEFINITIONS, *pacemaker.DEFINITIONS, *drbd.DEFINITIONS)
 BY_NAME: Mapping[str, Definition] = {definition.name: definition for definition in DEFINITIONS}
 
 
@@ -64,18 +70,20 @@ def derive(cluster: Cluster) -> Timers:
         timers = _timers(cluster, target_s, overrides, device_s, shared_disks=True)
         after = _chains(cluster, timers)
         warnings += tuple(each for each in broken_relations(timers, controllers) if each not in broken)
-    return Timers(target_s, timers.values(), (*after, *data_path.chains(cluster, target_s)),
-                  (*warnings, *data_path.missed_target(cluster)))
+    return Timers(target_s, timers.values(), (*after, *data_path.chains(cluster, timers)),
+                  (*warnings, *_slow_data_path(cluster, timers)))
 
 
 def _timers(cluster: Cluster, target_s: float, overrides: Mapping[str, float],
             device_s: float = LAB_BMC_S, *, shared_disks: bool = False) -> Timers:
     values: dict[str, float] = {}
     timers = []
+    is_large = sizes.is_large(cluster)
     for definition in DEFINITIONS:
         value, formula = definition.value(Given(target_s, len(cluster.controllers), values,
                                                 cluster.arbitrated, cluster.knows_who_is_cut_off, device_s,
-                                                shared_disks, overrides, bool(cluster.remote_nodes)))
+                                                shared_disks, overrides, bool(cluster.remote_nodes),
+                                                is_large))
         overridden = definition.name in overrides
         if overridden:
             formula = f"set by the operator; would be {formula}"
@@ -114,6 +122,29 @@ def smallest_target_s(cluster: Cluster) -> float:
         timers = _timers(cluster, tenths / 10, {})
         if all(chain.upper_s <= tenths / 10 for chain in _chains(cluster, timers)):
             return tenths / 10
+
+
+def _slow_data_path(cluster: Cluster, timers: Timers) -> Iterator[Finding]:
+    """Warn with the smallest target that tenants' data keep, or with the overrides that are to blame."""
+    def late_at(target_s: float) -> list[Chain]:
+        return data_path.late(data_path.chains(cluster, _timers(cluster, target_s, {})), target_s)
+
+    target_s = timers.target_s
+    late = data_path.late(data_path.chains(cluster, timers), target_s)
+    if not late:
+        return
+    if not late_at(target_s):
+        yield from _missed_targets(cluster, timers, late)
+        return
+    worst = max(late, key=lambda chain: chain.upper_s)
+    smallest_s = next(seconds for seconds in count(ceil(target_s)) if not late_at(seconds))
+    yield Finding(
+        Severity.WARNING,
+        f"recover_within is {shown(target_s)}, but a {worst.path} may wait {shown(worst.upper_s)} when a "
+        "node is lost",
+        f"write at least {smallest_s}s, unless the target is meant for the control plane only",
+        detail=" + ".join(f"{term.what} {shown(term.upper_s)}" for term in worst.terms),
+        where="recovery.recover_within")
 
 
 def _slow_fencing(cluster: Cluster, timers: Timers, after: Sequence[Chain],

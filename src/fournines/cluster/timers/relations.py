@@ -11,7 +11,6 @@ from dataclasses import dataclass
 
 from fournines.cluster.timers.chains import OTHER
 from fournines.cluster.timers.corosync import CONSENSUS_FACTOR
-from fournines.cluster.timers.galera import JOIN_RETRANS_S
 from fournines.cluster.timers.pacemaker import SPARE_SHARE
 from fournines.cluster.timers.timer import Timers, shown
 from fournines.cluster.timers.waits import found_idle, given_up_by_kernel, token_asked_again
@@ -48,7 +47,13 @@ _RULES = (
     _AtMost("galera.silence", "galera.suspect_timeout",
             "clients would stay on a silent writer after the group has evicted it", strict=True),
     _galera("galera.keepalive_period", "galera.install_timeout"),
+    _galera("galera.join_retrans_period", "galera.suspect_timeout", share=1 / 3),
+    _galera("galera.join_retrans_period", "galera.install_timeout"),
     _galera("galera.install_timeout", "galera.inactive_timeout"),
+    _AtMost("ceph.osd_heartbeat_interval", "ceph.osd_heartbeat_grace",
+            "one late heartbeat would mark an OSD down", share=1 / 2),
+    _AtMost("ceph.mon_client_ping_interval", "ceph.mon_client_ping_timeout",
+            "clients would leave healthy monitors", share=1 / 2),
     *(rule for kind in ("api", "database", "cache", "messaging") for rule in (
         _AtMost(f"haproxy.{kind}.fastinter", f"haproxy.{kind}.inter",
                 "a server that failed once would be checked less often, not more"),
@@ -120,11 +125,6 @@ def _broken_limits(timers: Timers, controllers: int) -> Iterator[Finding]:
                            f"{rule.smaller} is {shown(value)}, but {modal} {relation} "
                            f"{share}{rule.larger}{product} = {shown(round(limit, 6))}", rule.consequence,
                            rule.severity)
-    if timers.seconds("galera.install_timeout") < JOIN_RETRANS_S:
-        yield _finding(timers, ("galera.install_timeout",),
-                       f"galera.install_timeout is {timers['galera.install_timeout'].shown}, but has to be "
-                       f"at least evs.join_retrans_period = {shown(JOIN_RETRANS_S)}",
-                       "Galera refuses to start otherwise")
 
 
 def _broken_vrrp(timers: Timers, controllers: int) -> Iterator[Finding]:

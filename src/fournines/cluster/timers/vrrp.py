@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from fournines.cluster.timers.backends import BACKENDS_WITHIN
 from fournines.cluster.timers.definition import Calculated, Definition, Fixed, Given, Share, Steps
 from fournines.cluster.timers.timer import Unit
 
@@ -16,7 +17,7 @@ def _priority_step(given: Given) -> tuple[float, str]:
 
 
 DEFINITIONS: tuple[Definition, ...] = (
-    Share("vrrp.advert_int", 1 / 20, at_least=0.25, at_most=1.0,
+    Share("vrrp.advert_int", 1 / 20, of=BACKENDS_WITHIN, at_least=0.25, at_most=1.0,
           source="keepalived.conf(5) advert_int; RFC 5798 section 5.2.7 (centiseconds, at most 40.95 s)",
           because="Three missed adverts move the VIP. At 0.25 s, a client's first SYN retransmission after 1 "
                   "s reaches the new holder, and the holder may still stall for half a second."),

@@ -1,5 +1,5 @@
 """A control group for each node, which freezes it, holds its systemd's groups and gives it an equal CPU
-share. A booting node so cannot starve the others.
+share, except while it boots (``boot_share.py``).
 
 Without its own group, each node would share one in systemd's hierarchy and kill the others' services. The
 groups are at the top of the hierarchy, beside those of the host's systemd, as with other container runtimes.
@@ -25,6 +25,7 @@ V1_SYSTEMD = "name=systemd"
 V1_SHARES = "cpu"     # cpu.shares, equal for all groups by default
 V2_SHARES = "+cpu"    # cpu.weight, likewise, once the parent groups enable the controller
 V1_QUOTA, V2_QUOTA = "cpu.cfs_quota_us", "cpu.max"
+WEIGHTS = ("cpu.shares", "cpu.weight")
 QUOTA_PERIOD_US = 100_000   # the kernel's default period for a quota
 # With RT_GROUP_SCHED, real-time scheduling needs a budget, which comes out of the parent group's. In percent
 # of each core: for all labs, one lab and one node.
@@ -139,6 +140,12 @@ class ControlGroup:
             return 0
         told = dict(line.split() for line in (file.parent / "cpu.stat").read_text().splitlines())
         return int(told.get("nr_throttled", 0))
+
+    @property
+    def weight_file(self) -> Path | None:
+        """The file with its CPU weight, if this host has a CPU controller."""
+        files = (directory / name for directory in self.directories for name in WEIGHTS)
+        return next((file for file in files if file.exists()), None)
 
     def _quota(self) -> Path | None:
         files = (each.mount / self._path / each.quota for each in self._hierarchies if each.quota)

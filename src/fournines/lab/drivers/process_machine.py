@@ -198,6 +198,9 @@ class ProcessMachine(ABC):
             state = replace(self._start(group), cut=self._state().cut)
             write_machine(self._paths.state, state)
             self._links.plug(self._name, self.networks, cut=state.cut)
+            if (weight_file := group.weight_file) is not None:
+                start_detached([*script("boot_share"), *map(str, (weight_file, *group.visitors))],
+                               self._paths.console, {})
         except BaseException:
             self._destroy(group)
             self._clean_up()

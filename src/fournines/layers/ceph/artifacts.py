@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Mapping
-from dataclasses import asdict
+from collections.abc import Iterable, Mapping
 
 from fournines.blueprint.files import NodeDirectory, NodeFile
 from fournines.blueprint.scripts import script
-from fournines.cluster.timers.ceph import detection
+from fournines.cluster.timers import Timers
+from fournines.cluster.timers.ceph import OF_CLIENTS, OF_SERVERS, PREFIX
+from fournines.cluster.timers.definition import Definition
 from fournines.cluster.topology import Cluster, Node
 from fournines.formats import systemd
 from fournines.formats.document import Scalar, notice, text_of, writable
@@ -16,6 +17,7 @@ from fournines.layers.ceph import trees, users
 from fournines.layers.ceph.topology import MIN_SIZE, REPLICAS, Topology
 from fournines.layers.common import backends
 from fournines.layers.common.layer import Site
+from fournines.layers.common.priority import ENGINE_NICE
 
 CONFIG = "/etc/ceph/ceph.conf"
 SETUP, QUERY = "/usr/lib/fournines/ceph_setup.py", "/usr/lib/fournines/ceph_query.py"
@@ -66,22 +68,25 @@ def _subnets(cluster: Cluster, network: str) -> str:
     return ",".join(map(str, cluster.networks[network].subnets))
 
 
-def config(cluster: Cluster, ceph: Topology, node: Node) -> str:
+def _timers(timers: Timers, definitions: Iterable[Definition]) -> Options:
+    return {each.name.removeprefix(PREFIX): f"{timers.seconds(each.name):g}" for each in definitions}
+
+
+def config(site: Site, ceph: Topology, node: Node) -> str:
     """ceph.conf. Addresses are explicit, because a daemon that chose by network could pick a VIP."""
-    timers: dict[str, Scalar] = asdict(detection(cluster.recovery.recover_within_s))
-    network = ceph.spec.public_network
+    cluster, network = site.cluster, ceph.spec.public_network
     shared: dict[str, Scalar] = {
         "fsid": ceph.fsid,
         "mon_host": " ".join(monitor_addresses(cluster.node(name), network) for name in ceph.monitors),
         **dict.fromkeys(("auth_cluster_required", "auth_service_required", "auth_client_required"), "cephx"),
         **(_SECURE if cluster.tls.backends and ceph.spec.secure_mode else {}),
-        **{name: value for name, value in timers.items() if name.startswith("mon_client_")}}
+        **_timers(site.timers, OF_CLIENTS)}
     sections: dict[str, Options] = {"global": shared}
     address = node.addresses.get(network)   # a mere client may have none
     public = {"public_addr": str(address)}
     if node.name in ceph.servers:
         is_small = ceph.spec.file_bytes_of(node.name) if node.name in ceph.osds else ceph.has_files
-        shared |= {"public_network": _subnets(cluster, network), **timers,
+        shared |= {"public_network": _subnets(cluster, network), **_timers(site.timers, OF_SERVERS),
                    "osd_pool_default_size": REPLICAS, "osd_pool_default_min_size": MIN_SIZE,
                    **(_SHARED_DISK if ceph.has_files else {}), **(_lab_options(cluster) if is_small else {})}
     if node.name in ceph.monitors:
@@ -122,7 +127,8 @@ def _drop_in(daemon: str, config_text: str) -> NodeFile:
     unit = systemd.emit(systemd.document({
         "Unit": {"StartLimitIntervalSec": 0},
         "Service": {"Restart": "always", "RestartSec": RESTART_DELAY_S,
-                    **({"Environment": f"PYTHONPATH={trees.MANAGER_PATH}"} if daemon == "mgr" else {})}}))
+                    **({"Environment": f"PYTHONPATH={trees.MANAGER_PATH}"} if daemon == "mgr"
+                       else {"Nice": ENGINE_NICE})}}))
     digest = hashlib.sha256(config_text.encode()).hexdigest()[:16]
     return NodeFile(drop_in_path(daemon), f"{unit}\n# Digest of {CONFIG}: {digest}\n".encode())
 
@@ -146,7 +152,7 @@ def admin_keyrings(site: Site) -> tuple[NodeFile, NodeFile]:
 
 def files(site: Site, ceph: Topology, node: Node) -> tuple[NodeFile, ...]:
     """Everything that the layer writes on one node."""
-    text = config(site.cluster, ceph, node)
+    text = config(site, ceph, node)
     made = [NodeFile(CONFIG, text.encode())]
     if node.name in ceph.servers:
         made += [*(script("ceph", path) for path in (SETUP, QUERY, KEYS)), *trees.files(ceph, node.name)]

@@ -7,6 +7,7 @@ from fournines.cluster.topology import Cluster, Node
 from fournines.formats import environment, systemd
 from fournines.layers.common import backends, tls
 from fournines.layers.common.layer import Site
+from fournines.layers.common.priority import ENGINE_NICE
 
 UNIT = "etcd.service"
 PEER_PORT, PEER_TLS_PORT = 2380, 2382
@@ -84,6 +85,6 @@ def _drop_in(site: Site) -> systemd.Document:
     """etcd reports readiness only once it has a quorum, which may take hours after a power loss."""
     return systemd.document({
         "Unit": {"After": "network-online.target", "StartLimitIntervalSec": 0},
-        "Service": {"Type": "exec", "Restart": "always",
+        "Service": {"Type": "exec", "Restart": "always", "Nice": ENGINE_NICE,
                     "RestartSec": site.timers.seconds("systemd.restart_delay")},
     })

@@ -16,13 +16,14 @@ from fournines.formats import haproxy
 from fournines.formats.document import Scalar
 from fournines.layers.common.layer import Site
 from fournines.layers.haproxy.source_address import checked_by
+from fournines.on_node.lib import degraded
 
-ALIVE_PORT, REACH_PORT = 8404, 8405
+ALIVE_PORT, REACH_PORT = degraded.PORT, 8405
 ALIVE_PATH = "/alive"
-_DEGRADED = 410   # the status with which a node tells another that it finds it degraded
 FRONTENDS = 2   # the frontends on those two ports
 
 Line = tuple[Scalar, ...]
+_IS_DEGRADED = ("{", "lua.is_degraded", "-m", "str", "yes", "}")
 # Without its own log format, a frontend logs every connection on accept and ignores dontlog-normal.
 _QUIET: tuple[Line, ...] = (("option", "httplog"), ("option", "dontlog-normal"))
 
@@ -43,7 +44,7 @@ def _alive(site: Site, node: Node) -> Iterator[Line]:
     yield ("bind", f"127.0.0.1:{ALIVE_PORT}")
     yield ("monitor-uri", ALIVE_PATH)
     if _can_compare(site):
-        yield ("monitor", "fail", "if", "{", "lua.is_degraded", "-m", "str", "yes", "}")
+        yield ("monitor", "fail", "if", *_IS_DEGRADED)
     database = next((checked_by(site, each) for each in site.exchange.listeners
                      if each.kind == "database" and node.name in each.members), "")
     if _can_compare(site) and (database or _higher_priorities(site, node)):
@@ -53,6 +54,10 @@ def _alive(site: Site, node: Node) -> Iterator[Line]:
         if database:
             yield from _cut_off(_others(site, node))
         yield from _partitioned(site, node)
+    verdict = ("if", "{", "path", degraded.PATH, "}")
+    if _can_compare(site):
+        yield ("http-request", "return", "status", degraded.STATUS, *verdict, *_IS_DEGRADED)
+    yield ("http-request", "return", "status", 200, *verdict)
     yield from _QUIET
 
 
@@ -98,8 +103,8 @@ def _reach(site: Site, node: Node) -> Iterator[Line]:
     for other in _others(site, node):
         yield ("http-request", "return", "status", 200, "if", "{", "path", f"/reaches/{other}", "}",
                f"reaches_{other}")
-        yield ("http-request", "return", "status", _DEGRADED, "if", "{", "path", f"/opinion/{other}", "}",
-               "{", "lua.degraded_node", "-m", "str", other, "}")
+        yield ("http-request", "return", "status", degraded.STATUS,
+               "if", "{", "path", f"/opinion/{other}", "}", "{", "lua.degraded_node", "-m", "str", other, "}")
     yield ("http-request", "return", "status", 404)
     yield from _QUIET
 
@@ -107,7 +112,7 @@ def _reach(site: Site, node: Node) -> Iterator[Line]:
 def _opinions(site: Site, node: Node) -> Iterator[Line]:
     """The other nodes, each down while it finds this one degraded."""
     yield ("option", "httpchk", "GET", f"/opinion/{node.name}")
-    yield ("http-check", "expect", "!", "status", _DEGRADED)
+    yield ("http-check", "expect", "!", "status", degraded.STATUS)
     yield ("default-server", "check", "inter", f"{site.timers.ms('haproxy.degraded.window') // 10}ms",
            "fall", site.timers.count("haproxy.apart.fall"), "rise", 1)
     for other in _others(site, node):

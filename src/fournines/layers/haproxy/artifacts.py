@@ -10,6 +10,7 @@ from fournines.blueprint.scripts import script
 from fournines.cluster.topology import Node, Vip
 from fournines.formats import haproxy, keepalived, systemd
 from fournines.layers.common.layer import Site
+from fournines.layers.common.priority import ENGINE_NICE
 from fournines.layers.haproxy import haproxy_config, keepalived_config
 
 HAPROXY_UNIT, KEEPALIVED_UNIT = "haproxy.service", "keepalived.service"
@@ -80,7 +81,7 @@ def _haproxy_drop_in() -> systemd.Document:
     return systemd.document({
         "Unit": {"StartLimitIntervalSec": 0},
         # Every client depends on it, so it must be the last to suffer when memory or CPU run short.
-        "Service": {"Nice": -10, "OOMScoreAdjust": -500},
+        "Service": {"Nice": ENGINE_NICE, "OOMScoreAdjust": -500},
     })
 
 

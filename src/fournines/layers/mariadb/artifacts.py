@@ -14,6 +14,7 @@ from fournines.formats import ini, systemd
 from fournines.layers.common import backends
 from fournines.layers.common.daemon_unit import NETWORK, daemon_unit
 from fournines.layers.common.layer import Site
+from fournines.layers.common.priority import ENGINE_NICE
 from fournines.layers.mariadb import encryption
 from fournines.layers.mariadb.spec import DatabaseSpec
 
@@ -112,6 +113,7 @@ def provider_options(site: Site, node: Node) -> str:
         "evs.inactive_timeout": seconds("inactive_timeout"),
         "evs.inactive_check_period": seconds("inactive_check_period"),
         "evs.keepalive_period": seconds("keepalive_period"),
+        "evs.join_retrans_period": seconds("join_retrans_period"),
         "evs.install_timeout": seconds("install_timeout"),
         "gcache.size": f"{sizes.GCACHE_MIB.of(site.cluster)}M",
         "pc.recovery": "no",
@@ -185,6 +187,7 @@ def drop_in(site: Site) -> systemd.Document:
             "TimeoutStartSec": "infinity",
             "Restart": "on-failure",
             "RestartSec": site.timers.seconds("systemd.restart_delay"),
+            "Nice": ENGINE_NICE,
             # The highest real-time priority that the user mysql may request, for gcomm.thread_prio.
             "LimitRTPRIO": 1,
         }})
@@ -194,7 +197,7 @@ def _health_unit(site: Site) -> NodeFile:
     """It has priority on a busy CPU: a late answer is a false alarm that moves every client."""
     return daemon_unit(site, HEALTH_UNIT, "Health of this Galera member over HTTP",
                        (PYTHON, f"{SCRIPTS}/galera_health.py"), after=NETWORK,
-                       further={"User": HEALTH_ACCOUNT, "Nice": -10, "PrivateTmp": True})
+                       further={"User": HEALTH_ACCOUNT, "Nice": ENGINE_NICE, "PrivateTmp": True})
 
 
 def _watchdog_unit(site: Site) -> NodeFile:

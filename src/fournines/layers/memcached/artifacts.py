@@ -13,6 +13,7 @@ from fournines.formats.document import Scalar
 from fournines.layers.common import backends, tls
 from fournines.layers.common.daemon_unit import daemon_unit
 from fournines.layers.common.layer import Site
+from fournines.layers.common.priority import ENGINE_NICE
 
 PORT = backends.CACHE_PORT
 UNIT = "memcached.service"
@@ -69,7 +70,7 @@ def _drop_in(site: Site, node: Node) -> systemd.Document:
     return systemd.document({
         "Unit": {"After": "network-online.target", "Wants": "network-online.target",
                  "StartLimitIntervalSec": 0},
-        "Service": {"ExecStart": ["", systemd.command(command)],
+        "Service": {"ExecStart": ["", systemd.command(command)], "Nice": ENGINE_NICE,
                     "RestartSec": site.timers.seconds("systemd.restart_delay")},
     })
 

@@ -13,7 +13,7 @@ from fournines.cluster.topology import Cluster, Node
 from fournines.distros import Patch
 from fournines.formats import environment, ini, systemd
 from fournines.formats.document import notice
-from fournines.layers.common import backends, oslo, remote_nodes, service_logs, tls
+from fournines.layers.common import backends, oslo, remote_nodes, service_logs, tls, tls_errors
 from fournines.layers.common.layer import Site
 from fournines.layers.nova_compute import (
     broker,
@@ -45,7 +45,7 @@ def files(site: Site, spec: ComputeSpec, node: Node) -> tuple[NodeFile, ...]:
     """Everything that the layer writes on one compute."""
     return (*_libvirt(site), *_nova(site, spec, node), *_metadata(site, node), *migration.files(site, node),
             *encryption.files(site, node), *service_logs.files(site.cluster, "nova"),
-            *service_logs.files(site.cluster, "neutron"))
+            *service_logs.files(site.cluster, "neutron"), *tls_errors.files(site.cluster, "nova"))
 
 
 def libvirt_files(site: Site) -> tuple[str, str]:

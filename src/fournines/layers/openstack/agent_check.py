@@ -52,6 +52,8 @@ def _settings(site: Site, node: Node) -> dict[str, object]:
         "errands": records.check_urls(site, node),
         "headers": records.headers(site),
         "marks": {service.name: drain.mark(service.user) for service in chosen(site.cluster)},
+        "workers": {service.name: service.wsgi.processes(site.cluster) for service in chosen(site.cluster)
+                    if service.wsgi},
         "stores": {service.name: (store, service.unit) for service in chosen(site.cluster)
                    if (store := service.store(site))},
     }

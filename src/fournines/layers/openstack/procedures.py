@@ -7,6 +7,7 @@ from collections.abc import Iterator
 
 from fournines.blueprint.predicate import All, Either, Fact, Not, OnAny, OnOthers
 from fournines.blueprint.requests import Request, RunInUnit
+from fournines.blueprint.scripts import LAUNCHERS
 from fournines.blueprint.steps import Gate, On, Service, Step, restart_of, start_of
 from fournines.cluster.topology import Cluster, Node
 from fournines.layers.common.layer import Site
@@ -71,10 +72,17 @@ def before_start(cluster: Cluster) -> tuple[str, ...]:
 
 
 def _files_of(site: Site, service: ApiService, unit: str) -> tuple[str, ...]:
-    """The service's files, without the unit files of its other units."""
+    """The service's files, without those that only its other units read: their unit files, and the
+    launchers and uWSGI settings that those name."""
+    files = {item.path: item.content for item in service.running_files(site, site.cluster.controllers[0])}
+    texts = {each: files.get(units.path(each), b"").decode() for each in service.units}
     others = {units.path(each) for each in service.units if each != unit}
-    return tuple(item.path for item in service.running_files(site, site.cluster.controllers[0])
-                 if item.path not in others)
+    for path in files:
+        if path.startswith(LAUNCHERS) or (path.endswith(".ini") and "uwsgi" in path):
+            readers = [each for each, text in texts.items() if path in text]
+            if readers and unit not in readers:
+                others.add(path)
+    return tuple(path for path in files if path not in others)
 
 
 def _started(site: Site, names: tuple[str, ...]) -> tuple[str, ...]:
@@ -84,7 +92,7 @@ def _started(site: Site, names: tuple[str, ...]) -> tuple[str, ...]:
 
 def services(site: Site) -> tuple[Service, ...]:
     """The units, unless Pacemaker runs them. One is restarted only while it is ready on all other nodes, so a
-    node can restart all units of a service together. One that is known not to serve may always be."""
+    node can restart all its units together. One that is known not to serve may always be."""
     if settings.is_active_passive(site.cluster):
         return ()
     found = [_service(site, service, unit) for service in chosen(site.cluster) for unit in service.units]
@@ -101,7 +109,7 @@ def _service(site: Site, service: ApiService, unit: str) -> Service:
                *_started(site, service.needs_services),
                *(each.step for each in own_records if unit in each.before_start)),
         before_change=tuple(each.step for each in own_records if unit in each.before_restart),
-        group=service.name if len(service.units) > 1 else "")
+        group="OpenStack")
 
 
 def steps(site: Site) -> tuple[Step, ...]:

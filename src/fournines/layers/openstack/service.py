@@ -21,7 +21,7 @@ from fournines.blueprint.snapshot import Probe
 from fournines.cluster.topology import Cluster, Node, Stage
 from fournines.distros import PLATFORMS
 from fournines.formats import ini
-from fournines.layers.common import oslo, service_logs, tls
+from fournines.layers.common import oslo, service_logs, tls, tls_errors
 from fournines.layers.common.layer import Site
 from fournines.layers.common.oslo import Section
 from fournines.layers.openstack import settings
@@ -360,10 +360,11 @@ class ApiService:
                 "service_type": self.endpoint.type}
 
     def running_files(self, site: Site, node: Node) -> tuple[NodeFile, ...]:
-        """``files``, and those of its logging. A change to any of them restarts the service."""
+        """``files``, and those of its hooks. A change to any of them restarts the service."""
         logs_requests = self.wsgi and service_logs.logs_requests(site.cluster, self.user)
         request_log = (script("openstack", service_logs.REQUEST_LOG, 0o644),) if logs_requests else ()
-        return (*self.files(site, node), *service_logs.files(site.cluster, self.user), *request_log)
+        return (*self.files(site, node), *service_logs.files(site.cluster, self.user), *request_log,
+                *tls_errors.files(site.cluster, self.user))
 
     def manage_files(self, site: Site) -> tuple[NodeFile, ...]:
         """The file that oslo.config reads after ``config`` for the service's manage command. It removes the

@@ -17,6 +17,7 @@ from fournines.formats.document import Scalar
 from fournines.layers.common import backends, tls
 from fournines.layers.common.daemon_unit import AS_OTHER_USERS, daemon_unit
 from fournines.layers.common.layer import Site
+from fournines.layers.common.priority import ENGINE_NICE
 from fournines.layers.rabbitmq.accounts import site_definitions
 from fournines.layers.rabbitmq.spec import MessagingSpec
 
@@ -38,7 +39,8 @@ TELL_LEADERS = "/usr/lib/fournines/rabbitmq_leaders.erl"   # clustered brokers o
 EPMD_FILES = (EPMD_DROP_IN,)
 WATCHDOG_UNIT, WATCHDOG = "fournines-broker-guard.service", "/usr/lib/fournines/broker_guard.py"
 WATCHDOG_UNIT_FILE = f"/etc/systemd/system/{WATCHDOG_UNIT}"
-WATCHDOG_QUERIES = ("/usr/lib/fournines/broker_guard.erl", "/usr/lib/fournines/lost_consumers.erl")
+DRAIN = "/usr/lib/fournines/drain.erl"
+WATCHDOG_QUERIES = ("/usr/lib/fournines/broker_guard.erl", "/usr/lib/fournines/lost_consumers.erl", DRAIN)
 WATCHDOG_FILES = (WATCHDOG_UNIT_FILE, WATCHDOG, *WATCHDOG_QUERIES)
 IDENTITY = tls.Identity("/etc/rabbitmq/tls", group="rabbitmq", combined=True)
 DISTRIBUTION_TLS = "/etc/rabbitmq/inter_node_tls.config"
@@ -264,6 +266,7 @@ def _broker_drop_in(site: Site) -> systemd.Document:
         "Service": {
             "Restart": "on-failure",
             "RestartSec": site.timers.seconds("systemd.restart_delay"),
+            "Nice": ENGINE_NICE,
             "Environment": evaluating(*patches(site), SYNC_QUEUES, expressions=_checkpoint_expressions(site)),
             "ExecStartPost": WRITTEN,
             "TimeoutStartSec": waiting_s + 300,

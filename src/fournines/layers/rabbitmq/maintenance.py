@@ -19,11 +19,10 @@ from fournines.layers.rabbitmq import artifacts, health
 from fournines.layers.rabbitmq.procedures import RETRIED
 from fournines.layers.rabbitmq.spec import MessagingSpec
 
-SCRIPT = "/usr/lib/fournines/drain.erl"
 DROP_IN = f"/etc/systemd/system/{artifacts.BROKER_UNIT}.d/fournines-drained.conf"
 DRAINS_AT_START, IN_MAINTENANCE = "messaging.drains_at_start", "messaging.in_maintenance"
 STARTED = "messaging.started"
-_DRAIN = ("/usr/sbin/rabbitmqctl", "eval_file", SCRIPT)
+_DRAIN = ("/usr/sbin/rabbitmqctl", "eval_file", artifacts.DRAIN)
 _QUESTION = ('io:format("~p", [rabbit_boot_state:get() =:= ready '
              "andalso rabbit_maintenance:is_being_drained_local_read(node())]).\n")
 _STOPPED = Not(Surely(health.SERVES))
@@ -52,7 +51,7 @@ def drain(site: Site, node: str) -> Work:
     drop_in = systemd.emit(systemd.document({"Service": {"ExecStartPost": "-" + systemd.command(_DRAIN)}}))
     done = Either((All((Fact(IN_MAINTENANCE), Fact(health.BROKER, "leads", desired=0))), _STOPPED))
     at_start = Step("messaging: drain the broker at every start", On.EACH,
-                    {node: (WriteFile(SCRIPT, script("rabbitmq", SCRIPT).content),
+                    {node: (WriteFile.of(script("rabbitmq", artifacts.DRAIN, 0o644)),
                             WriteFile(DROP_IN, drop_in.encode()), Unit("daemon-reload"))},
                     why="RabbitMQ leaves maintenance mode when it starts", unless=Fact(DRAINS_AT_START))
     now = Step("messaging: move queue leaders and clients", On.EACH,
@@ -73,7 +72,7 @@ def resume(site: Site, node: str) -> Work:
     # A broker that is ready may not have run its ExecStartPost yet, so the second step waits for the unit.
     done = All((Not(Fact(DRAINS_AT_START)), Either((Not(Fact(IN_MAINTENANCE)), _STOPPED))))
     at_start = Step("messaging: stop draining the broker at its start", On.EACH,
-                    {node: (RemoveFile(DROP_IN), Unit("daemon-reload"), RemoveFile(SCRIPT))},
+                    {node: (RemoveFile(DROP_IN), Unit("daemon-reload"))},
                     why="it is to serve after a restart", unless=Not(Fact(DRAINS_AT_START)),
                     until=Gate(Either((Fact(STARTED), _STOPPED)), _TOOL_S))
     now = Step("messaging: accept clients again", On.EACH,

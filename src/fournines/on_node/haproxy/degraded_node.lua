@@ -1,8 +1,9 @@
 -- Takes the roles from a node that loses packets, or is much slower than its peers.
 --
 -- Both faults show as slow checks of several services that normally respond at once. This HAProxy keeps such a
--- node's database and cache down, and tells the node through lua.degraded_node. A node that a majority tells so
--- gives up its VIPs through lua.is_degraded. It cannot tell that itself, because to it all peers look slow.
+-- node's database and cache down, drains its APIs, and tells the node through lua.degraded_node. A node that a
+-- majority tells so gives up its VIPs and its broker's clients through lua.is_degraded. It cannot tell that itself,
+-- because to it all peers look slow.
 --
 -- FOURNINES_DEGRADED has SLOW_MS:CHECKS:WINDOW_MS:HOLD_MS, the timers haproxy.degraded.*.
 -- HAProxy loads it after slow_servers.lua. Installed as /usr/lib/fournines/degraded_node.lua.
@@ -11,7 +12,7 @@ local slow_ms, checks, window_ms, hold_ms = os.getenv("FOURNINES_DEGRADED"):matc
 slow_ms, checks, window_ms, hold_ms = tonumber(slow_ms), tonumber(checks), tonumber(window_ms), tonumber(hold_ms)
 local PROMPT_MS = slow_ms / 3
 local POLL_MS = 200
-local GONE = 410   -- a peer's status for a degraded node; see alive.py
+local GONE = 410   -- a peer's status for a degraded node; see lib/degraded.py
 
 local nodes = {}       -- name -> services, and the recent checks that were not prompt
 local majority
@@ -119,6 +120,28 @@ local function hear_opinions(peers, now)
     is_degraded = count >= majority
 end
 
+local function has_other_server(backend, name)
+    for other, member in pairs(backend.members) do
+        if other ~= name and member.is_up and member.has_weight then
+            return true
+        end
+    end
+    return false
+end
+
+-- Requests in progress go on, because the node is only slow.
+local function drain_apis(backend)
+    for name, member in pairs(backend.members) do
+        local must_drain = name == degraded and has_other_server(backend, name)
+        if must_drain and not member.is_drained then
+            member.server:set_drain()
+        elseif member.is_drained and not must_drain then
+            member.server:set_ready()
+        end
+        member.is_drained = must_drain
+    end
+end
+
 core.register_fetches("degraded_node", function() return degraded or "" end)
 core.register_fetches("is_degraded", function() return is_degraded and "yes" or "no" end)
 
@@ -137,6 +160,11 @@ run_periodically("degraded_node", POLL_MS, function()
     for _, service in ipairs(degraded and nodes[degraded].services or {}) do
         if service.kind == "database" or service.kind == "cache" then
             service.member.server:check_force_down()
+        end
+    end
+    for _, each in ipairs(slow_servers.backends) do
+        if each.kind == "api" then
+            drain_apis(each)
         end
     end
     hear_opinions(backend.servers, now)

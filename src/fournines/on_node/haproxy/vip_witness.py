@@ -8,6 +8,8 @@ earlier, this daemon puts it into FAULT (``track_file``) on a holder that no maj
 hears no majority, and on a backup whose peers still hear the holder. It elects no node and adds no address. A
 peer daemon that has shut down or is long silent is ignored, which leaves plain VRRP.
 
+When a VIP has moved, the daemon ends its node's connections to the former holder.
+
 Installed as /usr/lib/fournines/vip_witness.py.
 """
 
@@ -29,6 +31,7 @@ from logging import INFO, WARNING
 from pathlib import Path
 from typing import Any, NoReturn
 
+from fournines.on_node.haproxy import dead_connections
 from fournines.on_node.lib import daemon, files
 from fournines.on_node.lib.addresses import has
 from fournines.on_node.lib.daemon import log
@@ -68,6 +71,10 @@ class VirtualRouter:
     fault: str = ""
     """Why the instance must be in FAULT, or empty."""
     fault_since_s: float = NEVER
+    holder: str = ""
+    """The last known master. It stays that while its lease lasts, even if another sends adverts too."""
+    backup_at_s: dict[str, float] = field(default_factory=dict)
+    """By node: when it was last seen not to be a master."""
 
     def record_report(self, peer: str, left_s: Mapping[str, float], now_s: float) -> None:
         """``left_s`` has the remaining lease of each node's last advert at that peer."""
@@ -106,6 +113,18 @@ class VirtualRouter:
             return "peers hear a holder that this node does not"
         silent = [peer for peer, at_s in voters.items() if now_s - at_s > SILENT_AFTER * self.advert_s]
         return f"{' and '.join(silent)} are not heard" if self._no_majority_without(silent) else ""
+
+    def follow_holder(self, now_s: float, *, is_master: bool) -> float | None:
+        """If the VIP has moved since the last call: a time just before its new holder had it."""
+        masters = {node for node, until_s in self.leases.items() if until_s > now_s}
+        if is_master:
+            masters.add(self.node)
+        for node in {self.node, *self.peers.values()} - masters:
+            self.backup_at_s[node] = now_s
+        if self.holder in masters or len(masters) != 1:
+            return None
+        former, self.holder = self.holder, masters.pop()
+        return self.backup_at_s.get(self.holder) if former else None
 
     def remaining_leases(self, now_s: float) -> dict[str, float]:
         """By sender, as a report has them."""
@@ -246,6 +265,8 @@ class QuorumDaemon:
             if router.fault and is_master:   # a hung Keepalived would not read the file
                 for address in (router.address, *self._followers.get(router.name, ())):
                     remove(address)
+            if (moved_s := router.follow_holder(now_s, is_master=is_master)) is not None:
+                news.append(self._end_connections(router, moved_s))
             if router.fault != before:
                 what = f"yields the VIP: {router.fault}" if router.fault else "may hold the VIP again"
                 news.append((WARNING if router.fault else INFO, f"{router.name}: {router.node} {what}"))
@@ -257,6 +278,16 @@ class QuorumDaemon:
                         else (INFO, "hears all quorum daemons"))
         for level, line in news:   # last, because the journal may block
             log.log(level, line)
+
+    def _end_connections(self, router: VirtualRouter, moved_s: float) -> tuple[int, str]:
+        """Returns the level and the line for the log."""
+        moved = f"{router.name}: the VIP has moved to {router.holder}"
+        addresses = (router.address, *self._followers.get(router.name, ()))
+        try:
+            count = sum(dead_connections.end(address, moved_s) for address in addresses)
+        except OSError as error:
+            return WARNING, f"{moved}, but the connections to its former holder stay: {error}"
+        return INFO, f"{moved}; connections to its former holder ended: {count}"
 
     def _note(self, name: str, line: str) -> None:
         if self._noted.get(name) != line:

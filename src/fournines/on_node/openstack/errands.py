@@ -11,8 +11,8 @@ failures (agent-check, section 5.2 of HAProxy's configuration manual).
 * Without a token, nothing is checked. A login that keeps failing is reported, unless no Keystone serves.
 * A service with a shared store must also reach the store in time. Its health page does not test that.
 * A web page must have its stylesheet.
-* A draining service (``leave.py``) gets weight 0 until it has restarted and responded, because it accepts
-  connections while it is still loading.
+* A draining service (``leave.py``) gets weight 0 until it has restarted and responded several times. It
+  accepts connections while it is still loading, and each worker's first request opens its connections.
 * After a boot, a service gets weight 0 until it responds promptly: its health page passes while the node is
   still busy with starting the others. A low weight would not do, because leastconn picks any idle server.
 * On a drained node every service gets weight 0.
@@ -46,6 +46,7 @@ TOKEN_LIVES_S = 1500.0     # Keystone's tokens last an hour
 LOGIN_PAUSE_S = 10.0       # each login costs Keystone a password hash
 ANSWER_S = 10.0
 PROMPT_S, PROMPT_CHECKS = 1.0, 5   # so many in a row end the warm-up
+WARM_NEXT_S = 0.1          # between the requests that warm a restarted service's workers
 WARM_UP_S = 600.0          # after the boot, at most
 UNAUTHORIZED, FAILED, UNAVAILABLE = 401, 500, 503
 SUBJECT = "the APIs"
@@ -78,6 +79,8 @@ class Settings:
     """Each service's file that exists while it drains."""
     headers: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
     """A service's extra HTTP headers."""
+    workers: Mapping[str, int] = field(default_factory=dict)
+    """How many processes a service has. They accept connections in turn."""
 
     @classmethod
     def load(cls) -> Settings:
@@ -199,7 +202,7 @@ class ServiceCheck:
         self._account = account
         self._failures = 0
         self._told = ""
-        self._left = False
+        self._cold_workers = 0
         self._prompt_checks = 0
 
     @property
@@ -214,14 +217,22 @@ class ServiceCheck:
 
     def weight(self) -> str:
         """The agent-check response."""
-        self._left = self._left or os.path.exists(self._mark)
-        is_held_back = self._left or self.warms_up or os.path.exists(DRAINED)
+        self._notice_drain()
+        is_held_back = self._cold_workers or self.warms_up or os.path.exists(DRAINED)
         return "100%" if self.served and not is_held_back else "0%"
+
+    def _notice_drain(self) -> bool:
+        is_draining = os.path.exists(self._mark)
+        if is_draining:
+            self._cold_workers = self._settings.workers.get(self._name, 1)
+        return is_draining
 
     @property
     def pause_s(self) -> float:
         """The time until the next check."""
-        is_changing = self._failures or self._left or self.warms_up
+        if self._cold_workers and not self._failures and not self._notice_drain():
+            return WARM_NEXT_S
+        is_changing = self._failures or self._cold_workers or self.warms_up
         return self._settings.fastinterval_s if is_changing else self._settings.interval_s
 
     def run_once(self) -> None:
@@ -240,7 +251,8 @@ class ServiceCheck:
         except rest.NO_RESPONSE as error:
             self._note(f"{url}: {error!r}")
         else:
-            self._left = os.path.exists(self._mark)
+            if self._cold_workers and not self._notice_drain():
+                self._cold_workers -= 1
             if status == UNAUTHORIZED:
                 self._account.refused(token)
             self._note(problem or (self._store.trouble() if self._store else ""))

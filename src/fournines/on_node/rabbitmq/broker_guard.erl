@@ -28,9 +28,11 @@ case rabbit_boot_state:get() of
         MemoryAlarm = Short =:= [{memory, node()}] andalso lists:all(HasMemory, Serving)
                       andalso lists:all(Nothing, rabbit_amqqueue:list()),
         io:format("{\"running\": ~b, \"members\": ~b, \"reached\": [~s], \"serving\": ~b, "
-                  "\"in_minority\": ~b, \"partitioned\": [~s], \"disk_needed\": ~b, \"memory_alarm\": ~s}",
+                  "\"in_minority\": ~b, \"partitioned\": [~s], \"disk_needed\": ~b, \"memory_alarm\": ~s, "
+                  "\"in_maintenance\": ~s}",
                   [length(rabbit_mnesia:cluster_nodes(running)), length(rabbit_nodes:all()), Names(nodes()),
-                   length(Serving), length(Serving -- Joined), Names(Partitioned), Needed, MemoryAlarm]);
+                   length(Serving), length(Serving -- Joined), Names(Partitioned), Needed, MemoryAlarm,
+                   rabbit_maintenance:is_being_drained_local_read(node())]);
     State ->
         Calls = [{Module, Name} || Process <- erlang:processes(),
                                    {_, Stack} <- [erlang:process_info(Process, current_stacktrace)],

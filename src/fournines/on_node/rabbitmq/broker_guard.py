@@ -37,6 +37,9 @@ Lost consumers. A busy broker may take too long to create a quorum queue, and th
 that has reconnected meanwhile and consumes from it is not told, and never gets a reply again. Its connection
 is closed, so that it declares the queue anew.
 
+Degraded node. While the other controllers find this one slow or lossy, its broker is in maintenance mode, so
+that its clients and queue leaders move. That verdict needs a majority of prompt brokers.
+
 Installed as /usr/lib/fournines/broker_guard.py, beside its Erlang files. Standard library only.
 """
 
@@ -51,8 +54,9 @@ from dataclasses import dataclass, field
 from enum import Enum
 from pathlib import Path
 
-from fournines.on_node.lib import commands, daemon, files
+from fournines.on_node.lib import commands, daemon, degraded, files
 from fournines.on_node.lib.daemon import UnitStatus, log
+from fournines.on_node.lib.drained import DRAINED
 
 UNIT = "rabbitmq-server.service"
 STATE, QUEUES, CONSUMERS = "the broker's state", "the broker's queues", "the broker's consumers"
@@ -66,9 +70,13 @@ ASK_TIMEOUT_S = 6
 HOME = "/var/lib/rabbitmq"   # it has the Erlang cookie
 DATA = Path(HOME, "mnesia")
 SHORT = Path("/run/fournines-broker-short-of-disk")   # exists while stopped; holds the bytes needed
+FOR_VERDICT = Path("/run/fournines-broker-degraded")   # exists while maintenance mode is this daemon's
 ROOM = 1.1   # times the disk reserve, because a start also writes
 QUESTION = Path(__file__).with_suffix(".erl").read_text(encoding="utf-8")
 LOST_CONSUMERS = Path(__file__).with_name("lost_consumers.erl").read_text(encoding="utf-8")
+# In a process of its own, because on a slow node it outlasts a query.
+DRAIN = f'spawn(file, eval, ["{Path(__file__).with_name("drain.erl")}"]).'
+REVIVE = "rabbit_maintenance:revive()."
 # A stopping broker keeps serving for seconds. So a broker marks itself first and then queries the others: if
 # two do so at once, at least one sees the other's mark. The mark disappears with the VM.
 TURN = """
@@ -140,6 +148,7 @@ class Answer:
     """Its disk reserve in bytes, if it has the only disk alarm and the others have headroom. Otherwise 0."""
     memory_alarm: bool = False
     """It has the only memory alarm, the others have headroom, and it holds no unreplicated messages."""
+    in_maintenance: bool = False
     syncing: bool = False
     """It is waiting to synchronize Erlang's global names."""
     loading: bool = False
@@ -230,6 +239,24 @@ def close_lost_consumers(address: str, status: UnitStatus) -> None:
     """Of this broker's clients."""
     for queue in _queues(address, status, CONSUMERS, LOST_CONSUMERS):
         log.warning(f"the queue {queue} no longer exists: closing the connection of its consumer")
+
+
+def follow_verdict(address: str, answer: Answer, *, is_degraded: bool | None) -> None:
+    """Drain or revive a broker that serves. One that the operator has drained is left alone."""
+    if answer.running is None or is_degraded is None:
+        return
+    try:
+        if DRAINED.exists() or not (is_degraded or answer.in_maintenance):
+            FOR_VERDICT.unlink(missing_ok=True)
+        elif is_degraded and not answer.in_maintenance:
+            log.warning("this node is degraded: moving the broker's clients and queue leaders away")
+            FOR_VERDICT.touch()
+            evaluate(address, DRAIN)
+        elif not is_degraded and FOR_VERDICT.exists():
+            log.info("this node is no longer degraded: the broker accepts clients again")
+            evaluate(address, REVIVE)
+    except NoAnswer as error:
+        log.warning(f"the broker has not confirmed the change of its maintenance mode: {error}")
 
 
 def take_turn(address: str) -> bool:
@@ -356,6 +383,7 @@ class Watchdog:
             daemon.systemctl("start", "--no-block", UNIT)
             SHORT.unlink()
         watch, answer = self._watch, ask(self._address, self._status)
+        follow_verdict(self._address, answer, is_degraded=degraded.is_degraded())
         reason = watch.restart_reason(answer, time.monotonic())
         gracefully = reason is Reason.WAS_PARTITIONED
         if answer.blocks_publishers and answer.disk_needed:

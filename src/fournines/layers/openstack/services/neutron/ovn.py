@@ -95,6 +95,7 @@ def _ml2(site: Site) -> ini.Document:
              for entry in [f"{name}:{first}:{last}" for first, last in provider.vlan_ranges] or [name]]
     if backends.PHYSICAL_NETWORK in (network.physical_network for network in ovn.external_networks.values()):
         vlans.append(backends.PHYSICAL_NETWORK)
+    bfd = {"ha_failover_strategy": "manual", "bfd_min_rx": site.timers.ms("ovn.bfd_min_rx")}
     return ini.oslo({
         "ml2": {
             "type_drivers": "flat,geneve,vlan" if vlans else "flat,geneve",
@@ -110,6 +111,7 @@ def _ml2(site: Site) -> ini.Document:
             "ovn_nb_connection": backends.ovn_remotes(cluster, backends.NORTHBOUND_PORT),
             "ovn_sb_connection": backends.ovn_remotes(cluster, backends.SOUTHBOUND_PORT),
             "ovsdb_probe_interval": sizes.OVN_PROBE_MS.of(cluster),
+            **(bfd if site.release.sets_bfd else {}),
             "ovn_metadata_enabled": True,
             "mac_binding_age_threshold": 300,   # seconds; by default, a router never forgets a neighbor
             **({"enable_distributed_floating_ip": True} if ovn.distributed_floating_ips else {}),
