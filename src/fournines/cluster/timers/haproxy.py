@@ -4,9 +4,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from fournines.cluster.timers.backends import BACKENDS_WITHIN
 from fournines.cluster.timers.definition import Definition, Fixed, Given, Share, Steps
-from fournines.cluster.timers.timer import RECOVER_WITHIN, Unit
+from fournines.cluster.timers.timer import Unit
 
 _CHECKS = "HAProxy 2.6 configuration manual, 5.2 inter, fastinter, downinter, fall, rise"
 _GUIDE = "HA Guide lines 1918-1930"
@@ -27,16 +26,15 @@ def _checked(kind: str, inter: tuple[float, float], check: tuple[float, float],
     """The health checks of one kind of listener. ``inter`` and ``check`` are pairs of a fraction of the
     target and a floor in seconds."""
     name = f"haproxy.{kind}."
-    target = RECOVER_WITHIN if kind == "api" else BACKENDS_WITHIN
     return (
         (_ApiInterval if kind == "api" else Share)(
-            f"{name}inter", inter[0], of=target, at_least=inter[1], at_most=2.0,
-            source=f"{_CHECKS}; {_GUIDE}", because=because_inter),
+            f"{name}inter", inter[0], at_least=inter[1], at_most=2.0, source=f"{_CHECKS}; {_GUIDE}",
+            because=because_inter),
         Share(f"{name}fastinter", 1 / 2, of=f"{name}inter", at_least=0.2, at_most=1.0, source=_CHECKS,
               because="After a failed check the next one comes sooner, but not within the same brief stall."),
         Share(f"{name}downinter", 2, of=f"{name}inter", at_least=0.2, at_most=4.0, source=_CHECKS,
               because="A server that is down may be starting, and frequent checks would slow that down."),
-        Share(f"{name}check", check[0], of=target, at_least=check[1], at_most=5.0,
+        Share(f"{name}check", check[0], at_least=check[1], at_most=5.0,
               source=f"HAProxy 2.6 configuration manual, 4.2 timeout check; {_GUIDE}", because=because_check),
         Steps(f"{name}fall", ((0, 2), (20, 3), (60, 5)), source=f"{_CHECKS}; {_GUIDE}",
               because="One failed check may be a brief stall. The HA Guide's five would take a minute to "
@@ -76,7 +74,7 @@ DEFINITIONS: tuple[Definition, ...] = (
           because="It holds about 30 checks of each node."),
     Fixed("haproxy.degraded.hold", 120, source=_DEGRADED,
           because="For this long no other node counts as degraded, in case the load moves with the roles."),
-    Share("haproxy.connect", 3 / 100, of=BACKENDS_WITHIN, at_least=0.15, at_most=10.0,
+    Share("haproxy.connect", 3 / 100, at_least=0.15, at_most=10.0,
           source=f"HAProxy 2.6 configuration manual, 4.2 timeout connect; {_GUIDE}",
           because="A request to a silent server waits this long before another server is tried, up to "
                   "haproxy.retries times."),
