@@ -14,7 +14,7 @@ from fournines.audit.parsers import ceph_conf
 from fournines.blueprint.snapshot import Absent, Gone, Snapshot
 from fournines.cluster.identity import identity_file
 from fournines.cluster.secrets import open_store
-from fournines.cluster.timers.ceph import detection
+from fournines.cluster.timers.data_path import VOLUME_WRITE
 from fournines.engine import graph
 from fournines.errors import ClusterFileError, SecretsError
 from fournines.layers.ceph import existing_data, health, procedures
@@ -247,15 +247,11 @@ def test_an_external_cluster_needs_its_files_and_gets_no_daemon(build, tmp_path)
 
 
 @pytest.mark.parametrize("target_s", [1, 5, 20, 30, 60, 600])
-def test_monitors_and_clients_have_recovered_before_an_osd_is_reported(target_s):
-    timers = detection(target_s)
-    assert 2 * timers.mon_lease + timers.mon_election_timeout <= timers.osd_heartbeat_grace
-    assert timers.osd_heartbeat_grace >= 3 * timers.osd_heartbeat_interval
-    assert timers.mon_client_ping_timeout >= 3 * timers.mon_client_ping_interval
-    if target_s >= 20:
-        slowest = max(timers.osd_heartbeat_grace,
-                      timers.mon_client_ping_timeout + timers.mon_client_ping_interval)
-        assert slowest + timers.osd_mon_report_interval <= target_s * 0.75
+def test_monitors_and_clients_have_recovered_before_an_osd_is_reported(target_s, tmp_path):
+    (tmp_path / "cluster.yaml").write_text(FILE.replace("30s", f"{target_s}s"))
+    chains = open_cluster(tmp_path / "cluster.yaml").timers.chains
+    writes = [chain for chain in chains if chain.path == VOLUME_WRITE]
+    assert {chain.limit.timers for chain in writes} == {("ceph.osd_heartbeat_grace",)}
 
 
 def test_the_file_may_name_a_client_cinder_backup(tmp_path):

@@ -2,23 +2,22 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
-
 from fournines.cluster.timers.definition import Definition, Fixed, Given, Share, Steps
-from fournines.cluster.timers.timer import Unit
+from fournines.cluster.timers.timer import Unit, shown
 
 _CHECKS = "HAProxy 2.6 configuration manual, 5.2 inter, fastinter, downinter, fall, rise"
 _GUIDE = "HA Guide lines 1918-1930"
 _DEGRADED = "Fournines' comparison of the nodes in HAProxy (degraded_node.lua)"
-_RELAXED_FROM_S, _RELAXED_S = 30.0, 4.0
+_RELAXED_FROM_S, _RELAXED_S = 10.0, 4.0
 
 
 class _ApiInterval(Share):
     """Every HAProxy checks every API on every controller, which is most of an idle cloud's requests."""
 
     def value(self, given: Given) -> tuple[float, str]:
-        ceiling = _RELAXED_S if given.target_s >= _RELAXED_FROM_S else self.at_most
-        return Share.value(replace(self, at_most=ceiling), given)
+        if given.target_s < _RELAXED_FROM_S:
+            return Share.value(self, given)
+        return _RELAXED_S, f"{shown(_RELAXED_S)} from {shown(_RELAXED_FROM_S)} of recover_within on"
 
 
 def _checked(kind: str, inter: tuple[float, float], check: tuple[float, float],
@@ -46,8 +45,8 @@ def _checked(kind: str, inter: tuple[float, float], check: tuple[float, float],
 
 DEFINITIONS: tuple[Definition, ...] = (
     *_checked("api", (1 / 5, 0.6), (1 / 5, 0.6),
-              "Checks occupy the API's own workers. More frequent ones pile up while it starts. The "
-              "ceiling is 2 s, or 4 s from a target of 30 s on, which halves their load.",
+              "Checks occupy the API's own workers. More frequent ones pile up while it starts, and "
+              "a request to a dead server is sent to another one anyway.",
               "A hung API accepts connections and never responds. Detecting that takes fall x check, which "
               "is also how long a busy API may take while another is fast."),
     *_checked("database", (3 / 50, 0.3), (1 / 10, 0.3),

@@ -13,7 +13,7 @@ import sys
 import time
 from pathlib import Path
 
-LOWER_BY = 8
+LOWER_BY = 2   # with less, its OSD and its switch starve, and other nodes wait for them
 POLL_S = 5.0
 SHORTEST_S, LONGEST_S = 30.0, 300.0
 IDLE_SHARE, IDLE_POLLS = 0.2, 3   # so much, so many times in a row

@@ -112,6 +112,7 @@ def _keepalived_drop_in(site: Site, node: Node) -> systemd.Document:
             "RestartSec": site.timers.seconds("systemd.restart_delay"),
             "TimeoutStopSec": _STOP_S,
             "Nice": -20,   # in case real-time scheduling is refused
+            "LimitNICE": ENGINE_NICE,   # for its check, which runs as nobody
             "OOMScoreAdjust": -500,
         },
     })

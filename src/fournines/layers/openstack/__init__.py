@@ -30,6 +30,7 @@ from fournines.layers.openstack import (
     rules,
     scratch,
     settings,
+    units,
 )
 from fournines.layers.openstack.service import ApiService
 from fournines.layers.openstack.services import chosen, glance
@@ -104,6 +105,7 @@ def _files(site: Site, node: Node, services: Sequence[ApiService]) -> Iterator[N
     yield from glance.policy_files(site.cluster)
     if not settings.is_active_passive(site.cluster):
         yield from agent_check.files(site, node)
+        yield script("openstack", units.GENTLE_START)
     for service in services:
         yield from service.running_files(site, node)
         yield from service.manage_files(site)

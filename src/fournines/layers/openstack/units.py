@@ -17,6 +17,8 @@ from fournines.layers.common.layer import Site
 from fournines.layers.openstack import drain, settings
 
 WHILE_LOCKED = "/usr/lib/fournines/while_locked"
+GENTLE_START = "/usr/lib/fournines/gentle_start.py"
+_START_GENTLY = f"-+{GENTLE_START}"
 
 
 def path(unit: str) -> str:
@@ -60,7 +62,7 @@ def unit_file(site: Site, unit: str, user: str, description: str, command: Seque
             "ExecStartPre": [*is_mounted, *before_start],
             "ExecStart": systemd.command(command),
             **site.release.unit_settings_of(user),
-            **({} if is_active_passive else {"Restart": "always",
+            **({} if is_active_passive else {"ExecStartPost": _START_GENTLY, "Restart": "always",
                                              "RestartSec": site.timers.seconds("systemd.restart_delay")}),
             "LimitNOFILE": 65535,
             **(drain.settings(user, port) if balanced else {"TimeoutStopSec": 15}),
@@ -85,6 +87,7 @@ def companion_file(site: Site, unit: str, user: str, description: str, command: 
         "Service": service_logs.with_logging(site.cluster, user, {
             "User": user, "Group": user, "WorkingDirectory": "~",
             "ExecStart": systemd.command(command), **site.release.unit_settings_of(service or user),
+            "ExecStartPost": _START_GENTLY,
             "Restart": "always", "RestartSec": site.timers.seconds("systemd.restart_delay"),
             "LimitNOFILE": 65535, "KillMode": "mixed", **(further or {})}),
         "Install": {"WantedBy": "multi-user.target"},
