@@ -10,6 +10,9 @@
 # The cache keeps our timers in every profile, in oslo.cache and in HAProxy. The other projects give their clients
 # a list of memcached servers, and lose only a part of the cache. With their timers, our single active memcached
 # would be out of use for minutes. Fournines' own daemons stay on too. Both choices favour the other projects.
+#
+# Values that no gap depends on are not copied, so that a change between two projects restarts no service: how soon a
+# pool renews its connections, which oslo.db tests before each use, and a broker's heartbeat that exceeds its clients'.
 
 kolla-ansible:
   source: openstack/kolla-ansible 1a681814e (2026-08-19), roles haproxy-config, loadbalancer, rabbitmq, mariadb
@@ -28,7 +31,6 @@ kolla-ansible:
     haproxy.queue: 60s
     haproxy.api.client: 60s
     haproxy.api.server: 60s
-    oslo.db.recycle: 10s
   defaults: [haproxy.*.fastinter, haproxy.*.downinter, galera, rabbitmq, tcp, oslo, ceph, ovn]
   left out: [ProxySQL in front of Galera since 2025.1, VRRP version 2 with multicast, streams for fanout]
 
@@ -49,9 +51,7 @@ openstack-ansible:
     haproxy.http_request: 5s
     haproxy.api.client: 50s
     haproxy.api.server: 50s
-    rabbitmq.heartbeat: 640s
     tcp.retries2: 8
-    oslo.db.recycle: 600s
   defaults: [haproxy.*.fastinter, haproxy.*.downinter, haproxy.*.check, galera, rabbitmq, tcp, oslo, ceph, ovn]
   left out: [the VIP goes back to the first node, API checks are TCP only since 2026.1, gateway ping in VRRP]
 

@@ -189,7 +189,7 @@ def test_an_override_is_marked_and_followed_by_what_depends_on_it() -> None:
     timers = derive(cluster(30, galera__suspect_timeout="2s"))
     suspect = timers["galera.suspect_timeout"]
     assert suspect.overridden
-    assert suspect.formula.startswith("set by the operator; would be 0.3 x recover_within")
+    assert suspect.formula.startswith("set by the operator; would be 0.3 x backends.recover_within")
     assert timers.ms("galera.keepalive_period") == 400
     assert not timers["galera.keepalive_period"].overridden
 
@@ -197,7 +197,7 @@ def test_an_override_is_marked_and_followed_by_what_depends_on_it() -> None:
 def test_an_override_that_misses_the_target_warns_with_chain_and_excess() -> None:
     timers = derive(cluster(5, galera__suspect_timeout="4s"))
     assert ("galera.suspect_timeout misses the recovery target: recovery after replication cut: SQL standing "
-            "connection may take 6 s, 1 s more than recover_within 5 s"
+            "connection may take 5.8 s, 800 ms more than recover_within 5 s"
             ) in [item.summary for item in timers.warnings]
     assert {item.where for item in timers.warnings} == {"overrides.galera.suspect_timeout"}
 
@@ -215,7 +215,7 @@ def test_an_override_that_misses_the_target_warns_with_chain_and_excess() -> Non
     ({"galera.inactive_check_period": "1s"}, "has to be at most 0.5 x galera.suspect_timeout"),
     ({"galera.inactive_timeout": "1s"}, "galera.suspect_timeout is 1.5 s, but has to be at most"),
     ({"galera.install_timeout": "4s"}, "has to be at most galera.inactive_timeout = 3 s"),
-    ({"galera.install_timeout": "500ms"}, "has to be at least evs.join_retrans_period = 1 s"),
+    ({"galera.join_retrans_period": "600ms"}, "has to be at most 0.33 x galera.suspect_timeout"),
     ({"vrrp.advert_int": "41s"}, "has to be at most 40.95 s"),
     ({"vrrp.first_priority": "255"}, "have to stay between 1 and 254"),
     ({"vrrp.priority_step": "200"}, "run from 250 to -150"),

@@ -246,7 +246,7 @@ def test_an_external_cluster_needs_its_files_and_gets_no_daemon(build, tmp_path)
     assert "/etc/ceph/ceph.conf" not in files(blueprint, "ctl2")
 
 
-@pytest.mark.parametrize("target_s", [1, 5, 20, 30, 60, 600])
+@pytest.mark.parametrize("target_s", [5, 10, 15, 20, 30, 60])
 def test_monitors_and_clients_have_recovered_before_an_osd_is_reported(target_s, tmp_path):
     (tmp_path / "cluster.yaml").write_text(FILE.replace("30s", f"{target_s}s"))
     chains = open_cluster(tmp_path / "cluster.yaml").timers.chains

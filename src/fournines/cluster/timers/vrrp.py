@@ -29,10 +29,10 @@ DEFINITIONS: tuple[Definition, ...] = (
                source="RFC 5798 section 6.1 Skew_Time",
                because="Two nodes with the same priority would take over together. A step of ten separates "
                        "their skew times."),
-    Share("vrrp.check_interval", 1 / 10, at_least=1, at_most=2, grain=1,
+    Share("vrrp.check_interval", 1 / 5, at_least=1, at_most=2, grain=1,
           source="keepalived.conf(5) vrrp_script interval (keepalived 2.2: whole seconds)",
           because="A VIP on a node without a working HAProxy is useless. Each check costs one short "
-                  "process."),
+                  "process, which a busy node can delay by a second."),
     Share("vrrp.check_timeout", 1, of="vrrp.check_interval", at_least=1, at_most=2, grain=1,
           source="keepalived.conf(5) vrrp_script timeout (keepalived 2.2: whole seconds)",
           because="A hung HAProxy fails the check within the same interval."),
@@ -49,7 +49,7 @@ DEFINITIONS: tuple[Definition, ...] = (
           source="systemd.service(5) WatchdogSec",
           because="A node that hears no majority takes no VIP for this long. By then its database knows "
                   "whether it is cut off or the last member, and the HAProxy check reports that."),
-    Steps("vrrp.check_fall", ((0, 1), (4, 2), (20, 3)),
+    Steps("vrrp.check_fall", ((0, 1), (4, 2), (15, 3)),
           source="keepalived.conf(5) vrrp_script fall",
           because="Two consecutive failures outlast a restart of HAProxy and a brief stall. A target below 4 "
                   "s has time for only one."),
