@@ -2,8 +2,7 @@
 
 All profiles (profiles.yaml) use one lab, and fournines apply changes only the timers. Profiles alternate
 within each round, so that other load on the host affects all of them. Every second round runs in reverse
-order, which saves one apply. Name a power loss last: with oslo.cache's default, services go without the cache
-for five minutes after it, which would slow the next drills.
+order, which saves one apply. On a cloud, the VIP's holder is made the instance's gateway before each drill.
 
 Run folders are kept under runs/. --keep FILE appends one line per run for table.py, and skips runs that the
 file already has. With --within 90m, a series can be spread over several sittings.
@@ -27,6 +26,7 @@ from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
 
+from gateway import move_routers_to_vip_holder
 from kept import Run, keep, million_additions_s, read
 from profiles import OURS, Profile, read_profiles
 from ruamel.yaml import YAML
@@ -168,6 +168,11 @@ def _drill(file: Path, profile: Profile, drill: str, options: argparse.Namespace
 
 def _tried(file: Path, profile: Profile, drill: str, options: argparse.Namespace) -> Run | None:
     longer = ["--watch", options.watch] if options.watch else []
+    cluster = open_cluster(file).cluster
+    if "ovn" in cluster.layers and not move_routers_to_vip_holder(cluster):
+        # The first drill creates the instance and its router, which later ones use.
+        subprocess.run([*FOURNINES, "drill", "run", "no-fault", file, "--watch", "10s"], check=False)
+        move_routers_to_vip_holder(cluster)
     additions_s = million_additions_s()
     process = subprocess.Popen([*FOURNINES, "drill", "run", drill, file, "--json", *longer],
                                stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)

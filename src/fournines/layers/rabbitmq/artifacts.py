@@ -231,11 +231,14 @@ def _environment(site: Site, node: Node, spec: MessagingSpec) -> environment.Doc
     if site.cluster.tls.backends:
         resolver += f" -proto_dist inet_tls -ssl_dist_optfile {DISTRIBUTION_TLS}"
     schedulers = f" +S {spec.schedulers}:{spec.schedulers}" if spec.schedulers else ""
+    # Brokers do not ask each other's epmd. That connection has no TCP_USER_TIMEOUT, so each call to a lost
+    # broker would wait 7 s (net_setuptime).
+    known_port = f" -erl_epmd_port {DISTRIBUTION_PORT}" if spec.pattern != "active-passive" else ""
     return environment.document({
         "NODENAME": member(node.name),
         "ERL_EPMD_ADDRESS": node.replication,
         **({"ENABLED_PLUGINS_FILE": PLUGINS} if has_metrics(site.cluster) else {}),
-        "SERVER_ADDITIONAL_ERL_ARGS": resolver + schedulers,
+        "SERVER_ADDITIONAL_ERL_ARGS": resolver + known_port + schedulers,
         # RabbitMQ 4 passes these through ERL_FLAGS, where Erlang removes bare quotes.
         "CTL_ERL_ARGS": resolver.replace('"', '\\"') if site.distribution.rabbitmq >= (4, 0) else resolver,
     })
