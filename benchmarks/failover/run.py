@@ -107,6 +107,8 @@ def _options(arguments: Sequence[str]) -> argparse.Namespace:
     parser.add_argument("--profiles", nargs="+", default=[OURS], metavar="NAME", help="from profiles.yaml")
     parser.add_argument("--drill", nargs="+", default=["power-off-vip-holder"], metavar="NAME",
                         help="see fournines drill list")
+    parser.add_argument("--skip", nargs="+", default=[], metavar="PATH",
+                        help="client paths to leave out, such as server and transfer, which have no gap")
     parser.add_argument("--watch", default="", metavar="TIME",
                         help="how long to watch each fault, such as 90s")
     parser.add_argument("--keep", type=Path, metavar="FILE",
@@ -167,14 +169,15 @@ def _drill(file: Path, profile: Profile, drill: str, options: argparse.Namespace
 
 
 def _tried(file: Path, profile: Profile, drill: str, options: argparse.Namespace) -> Run | None:
-    longer = ["--watch", options.watch] if options.watch else []
+    flags = [f"--skip={path}" for path in options.skip]
+    flags += ["--watch", options.watch] if options.watch else []
     cluster = open_cluster(file).cluster
     if "ovn" in cluster.layers and not move_routers_to_vip_holder(cluster):
         # The first drill creates the instance and its router, which later ones use.
         subprocess.run([*FOURNINES, "drill", "run", "no-fault", file, "--watch", "10s"], check=False)
         move_routers_to_vip_holder(cluster)
     additions_s = million_additions_s()
-    process = subprocess.Popen([*FOURNINES, "drill", "run", drill, file, "--json", *longer],
+    process = subprocess.Popen([*FOURNINES, "drill", "run", drill, file, "--json", *flags],
                                stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
     try:
         out, err = process.communicate()
