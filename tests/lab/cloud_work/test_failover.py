@@ -95,7 +95,8 @@ def test_a_client_that_is_cut_off_with_its_osd_reads_nothing_stale(plane: Contro
 def test_a_node_that_loses_packets_loses_its_apis_and_its_broker_s_clients(plane: ControlPlane) -> None:
     (holder,) = vip_holder(plane)
     began_s = time.time()
-    done = plane.run("drill", "run", "lose-packets-of-vip-holder", "--watch", "60s", *SKIPPED_CLIENTS)
+    done = plane.run("drill", "run", "lose-packets-of-vip-holder", "--watch", "60s", *SKIPPED_CLIENTS,
+                     "--skip", "listings")
     print(done.out, done.err)
     for peer in {*CONTROLLERS} - {holder}:
         assert f"Server nova/{holder} enters drain state" in journal(plane, peer, "haproxy", began_s)

@@ -195,5 +195,6 @@ def test_the_broker_follows_the_verdict_unless_the_operator_has_drained_it(
     monkeypatch.setattr(broker_guard, "DRAINED", tmp_path if drained else tmp_path / "missing")
     for verdict in verdicts:
         in_maintenance = drained or evaluated[-1:] == [broker_guard.DRAIN]
-        broker_guard.follow_verdict("", replace(HEALTHY, in_maintenance=in_maintenance), is_degraded=verdict)
+        answer = replace(HEALTHY, serving=2, in_maintenance=in_maintenance)
+        broker_guard.follow_verdict("", answer, is_degraded=verdict)
     assert evaluated == sent

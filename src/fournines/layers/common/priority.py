@@ -1,5 +1,9 @@
-"""The CPU priority of the engines on a node."""
+"""The niceness of a node's services. OpenStack's daemons have 0, and 10 while they start.
 
-ENGINE_NICE = -10
-"""For those that other nodes wait for. OpenStack's daemons keep 0, so that their start, which can fill every
-core, delays no commit, heartbeat or write. Weights of control groups would override every unit's niceness."""
+Weights of control groups are not used, because they would override every unit's niceness.
+"""
+
+CHECK_NICE = -10
+"""HAProxy, and the checks whose silence moves a role."""
+ENGINE_NICE = -5
+"""The engines that other nodes wait for. With more priority, they starve the APIs of a busy node."""

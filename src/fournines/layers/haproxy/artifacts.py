@@ -10,7 +10,7 @@ from fournines.blueprint.scripts import script
 from fournines.cluster.topology import Node, Vip
 from fournines.formats import haproxy, keepalived, systemd
 from fournines.layers.common.layer import Site
-from fournines.layers.common.priority import ENGINE_NICE
+from fournines.layers.common.priority import CHECK_NICE
 from fournines.layers.haproxy import haproxy_config, keepalived_config
 
 HAPROXY_UNIT, KEEPALIVED_UNIT = "haproxy.service", "keepalived.service"
@@ -81,7 +81,7 @@ def _haproxy_drop_in() -> systemd.Document:
     return systemd.document({
         "Unit": {"StartLimitIntervalSec": 0},
         # Every client depends on it, so it must be the last to suffer when memory or CPU run short.
-        "Service": {"Nice": ENGINE_NICE, "OOMScoreAdjust": -500},
+        "Service": {"Nice": CHECK_NICE, "OOMScoreAdjust": -500},
     })
 
 
@@ -112,7 +112,7 @@ def _keepalived_drop_in(site: Site, node: Node) -> systemd.Document:
             "RestartSec": site.timers.seconds("systemd.restart_delay"),
             "TimeoutStopSec": _STOP_S,
             "Nice": -20,   # in case real-time scheduling is refused
-            "LimitNICE": ENGINE_NICE,   # for its check, which runs as nobody
+            "LimitNICE": CHECK_NICE,   # for its check, which runs as nobody
             "OOMScoreAdjust": -500,
         },
     })

@@ -17,7 +17,7 @@ from fournines.cluster.topology import Node, Vip
 from fournines.formats import keepalived
 from fournines.formats.keepalived import Block, Item, Line, Parameter, block
 from fournines.layers.common.layer import Site
-from fournines.layers.common.priority import ENGINE_NICE
+from fournines.layers.common.priority import CHECK_NICE
 
 ALIVE_SCRIPT = "/usr/lib/fournines/haproxy_alive"
 STATE_SCRIPT = "/usr/lib/fournines/vrrp_state"
@@ -38,7 +38,7 @@ def document(site: Site, node: Node) -> keepalived.Document:
             ("vrrp_garp_master_refresh", 5), ("vrrp_garp_master_refresh_repeat", 1)]),
         block("vrrp_script", _SCRIPT, [
             # Scripts start with a niceness of 0, and would time out on a busy node.
-            ("script", f"/usr/bin/nice -n {ENGINE_NICE} {ALIVE_SCRIPT}"),
+            ("script", f"/usr/bin/nice -n {CHECK_NICE} {ALIVE_SCRIPT}"),
             ("interval", round(site.timers.seconds("vrrp.check_interval"))),
             ("timeout", round(site.timers.seconds("vrrp.check_timeout"))),
             ("fall", site.timers.count("vrrp.check_fall")), ("rise", 2),

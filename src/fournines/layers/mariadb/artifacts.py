@@ -14,7 +14,7 @@ from fournines.formats import ini, systemd
 from fournines.layers.common import backends
 from fournines.layers.common.daemon_unit import NETWORK, daemon_unit
 from fournines.layers.common.layer import Site
-from fournines.layers.common.priority import ENGINE_NICE
+from fournines.layers.common.priority import CHECK_NICE, ENGINE_NICE
 from fournines.layers.mariadb import encryption
 from fournines.layers.mariadb.spec import DatabaseSpec
 
@@ -197,7 +197,7 @@ def _health_unit(site: Site) -> NodeFile:
     """It has priority on a busy CPU: a late answer is a false alarm that moves every client."""
     return daemon_unit(site, HEALTH_UNIT, "Health of this Galera member over HTTP",
                        (PYTHON, f"{SCRIPTS}/galera_health.py"), after=NETWORK,
-                       further={"User": HEALTH_ACCOUNT, "Nice": ENGINE_NICE, "PrivateTmp": True})
+                       further={"User": HEALTH_ACCOUNT, "Nice": CHECK_NICE, "PrivateTmp": True})
 
 
 def _watchdog_unit(site: Site) -> NodeFile:

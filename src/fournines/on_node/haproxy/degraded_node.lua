@@ -17,6 +17,7 @@ local GONE = 410   -- a peer's status for a degraded node; see lib/degraded.py
 local nodes = {}       -- name -> services, and the recent checks that were not prompt
 local majority
 local degraded         -- a node's name, or nil
+local had_peers_at     -- when the others were last a majority without it
 local last_degraded, last_degraded_at
 local opinions = {}    -- peer -> when it last called this node degraded
 local is_degraded = false
@@ -86,7 +87,11 @@ end
 local function evaluate(now)
     if degraded then
         last_degraded, last_degraded_at = degraded, now
-        if slow_checks(nodes[degraded]) <= checks / 4 or count_peers(degraded) < majority then
+        -- A lossy node makes its peers' databases and brokers fail for moments, which must not end the verdict.
+        if count_peers(degraded) >= majority then
+            had_peers_at = now
+        end
+        if slow_checks(nodes[degraded]) <= checks / 4 or now - had_peers_at > window_ms then
             core.log(core.warning, string.format("Node %s may have roles again", degraded))
             degraded = nil
         end
@@ -99,7 +104,7 @@ local function evaluate(now)
         local _, prompt_peers = count_peers(name)
         if may_move and count >= checks and is_general and prompt_peers >= majority then
             core.log(core.warning, string.format("Node %s is degraded: %d slow health checks", name, count))
-            degraded = name
+            degraded, had_peers_at = name, now
             return
         end
     end

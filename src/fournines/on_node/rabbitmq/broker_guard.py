@@ -38,7 +38,7 @@ that has reconnected meanwhile and consumes from it is not told, and never gets 
 is closed, so that it declares the queue anew.
 
 Degraded node. While the other controllers find this one slow or lossy, its broker is in maintenance mode, so
-that its clients and queue leaders move. That verdict needs a majority of prompt brokers.
+that its clients and queue leaders move. It enters that mode only while another broker serves.
 
 Installed as /usr/lib/fournines/broker_guard.py, beside its Erlang files. Standard library only.
 """
@@ -248,7 +248,7 @@ def follow_verdict(address: str, answer: Answer, *, is_degraded: bool | None) ->
     try:
         if DRAINED.exists() or not (is_degraded or answer.in_maintenance):
             FOR_VERDICT.unlink(missing_ok=True)
-        elif is_degraded and not answer.in_maintenance:
+        elif is_degraded and answer.serving and not answer.in_maintenance:
             log.warning("this node is degraded: moving the broker's clients and queue leaders away")
             FOR_VERDICT.touch()
             evaluate(address, DRAIN)
