@@ -22,18 +22,25 @@ def warnings(cluster, target_s):
     return [str(finding) for finding in derive(replace(cluster, recovery=Recovery(target_s))).warnings]
 
 
-@pytest.mark.parametrize("target_s", [5, 13.5])
+@pytest.mark.parametrize("target_s", [5, 7.5])
 def test_a_target_below_cephs_names_the_smallest_one(cloud, target_s):
     (warning,) = warnings(cloud, target_s)
-    assert "a volume write may wait 14 s for Ceph" in warning
-    assert "write at least 14s" in warning
+    assert "a volume write may wait 7.9 s when a node is lost" in warning
+    assert "write at least 8s" in warning
 
 
 def test_every_longer_target_is_kept(cloud):
-    assert [target_s for target_s in range(14, 61) if warnings(cloud, target_s)] == []
+    assert [target_s for target_s in range(8, 61) if warnings(cloud, target_s)] == []
 
 
-def test_with_an_external_ceph_ovn_is_the_limit(cloud):
+def test_an_override_that_delays_volumes_is_named(cloud):
+    (warning,) = warnings(replace(cloud, overrides={"ceph.osd_heartbeat_grace": "20s"}), 10)
+    assert "ceph.osd_heartbeat_grace misses the recovery target" in warning
+
+
+def test_with_an_external_ceph_only_an_older_neutron_s_bfd_is_a_limit(cloud):
     ceph = CephSpec(external=ExternalCeph("ceph.conf", "keyrings"))
-    (warning,) = warnings(replace(cloud, layers={**cloud.layers, "ceph": ceph}), 4)
-    assert "a floating IP may wait 5 s for OVN" in warning
+    external = replace(cloud, layers={**cloud.layers, "ceph": ceph})
+    assert warnings(external, 4) == []
+    (warning,) = warnings(replace(external, release="2025.1"), 4)
+    assert "a floating IP may wait 5 s" in warning

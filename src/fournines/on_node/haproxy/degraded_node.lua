@@ -115,7 +115,7 @@ local function hear_opinions(peers, now)
     local count = 0
     for peer, server in pairs(peers) do
         local stats = server:get_stats()
-        if stats.check_code then
+        if (stats.check_code or 0) > 0 then   -- 0 while the next check is in progress
             opinions[peer] = stats.check_code == GONE and now
         end
         if opinions[peer] and now - opinions[peer] < window_ms / 2 then
