@@ -88,14 +88,14 @@ def test_nothing_is_emptied_while_the_vip_does_not_answer(port: int) -> None:
 
 
 @pytest.mark.usefixtures("own")
-def test_the_new_holder_of_the_vip_flushes_the_active_instance_twice(port: int) -> None:
+def test_the_new_holder_of_the_vip_flushes_the_active_instance_once(port: int) -> None:
     watchdog, flushed_at = Watchdog(OTHER, OWN, port), []
     for second in range(0, 300, 5):
         watchdog.follow_vip(second >= 100, second)
         if not knows(port):
             flushed_at.append(second)
             grant(port)
-    assert flushed_at == [110, 175]
+    assert flushed_at == [110]
 
 
 def test_a_flush_that_fails_is_repeated(port: int) -> None:

@@ -24,6 +24,7 @@ from fournines.layers.openstack.specs.limits import MOVES_STAGING, Quotas, Scrat
 from fournines.layers.openstack.specs.logins import LdapDomain, OpenIdConnect
 from fournines.layers.openstack.specs.offerings import Flavor, Image
 from fournines.layers.openstack.specs.volumes import VolumeBackend, VolumeBackups
+from fournines.on_node.memcached.cache_guard import POOL_UNUSED_S
 
 SQL_PORT = 3306
 MOST_IMAGE_GIB = 1 << 20
@@ -246,6 +247,7 @@ def cache(site: Site) -> Section:
         "memcache_servers": _cache_server(site),
         "memcache_dead_retry": round(timers.seconds("oslo.cache.dead_retry")),
         "memcache_socket_timeout": round(timers.seconds("oslo.cache.socket_timeout")),
+        "memcache_pool_unused_timeout": POOL_UNUSED_S,
         "memcache_pool_connection_get_timeout":
             round(timers.seconds("oslo.cache.pool_connection_get_timeout")),
     }

@@ -14,6 +14,7 @@ Source: memcached's doc/protocol.txt. Installed as /usr/lib/fournines/cache_guar
 
 from __future__ import annotations
 
+import math
 import socket
 import sys
 import time
@@ -23,9 +24,10 @@ from fournines.on_node.lib.daemon import UnitStatus, log
 
 POLL_S = ANSWER_S = 0.5
 SUBJECT = "memcached, here or at the VIP"
-FLUSH_AFTER_S = (10.0, 75.0)
-"""From the VIP's arrival: once the requests that waited for it have been served from a warm cache, and once
-oslo.cache has dropped the connections that were idle (``memcache_pool_unused_timeout``, 60 s)."""
+POOL_UNUSED_S = 5
+"""The services' ``memcache_pool_unused_timeout``. oslo.cache uses no connection that was idle for longer."""
+FLUSH_AFTER_S = 2 * POOL_UNUSED_S
+"""From the VIP's arrival. The requests that waited for it have been served from a warm cache by then."""
 
 
 def ask(host: str, port: int, command: str) -> dict[str, str]:
@@ -51,18 +53,18 @@ class Watchdog:
         self._address, self._active, self._port = address, active, port
         self._reads: str | None = None
         self._emptied_at: tuple[str, str] | None = None
-        self._flushes_at_s: list[float] = []
+        self._flush_at_s = math.inf
         self._has_vip = False
 
     def follow_vip(self, has_vip: bool, now_s: float) -> bool:
         """Whether it has flushed the active instance. Raises OSError, and then tries again next time."""
         if has_vip != self._has_vip:
             self._has_vip = has_vip
-            self._flushes_at_s = [now_s + delay_s for delay_s in FLUSH_AFTER_S] if has_vip else []
-        if not self._flushes_at_s or now_s < self._flushes_at_s[0]:
+            self._flush_at_s = now_s + FLUSH_AFTER_S if has_vip else math.inf
+        if now_s < self._flush_at_s:
             return False
         ask(self._active, self._port, "flush_all")
-        del self._flushes_at_s[0]
+        self._flush_at_s = math.inf
         return True
 
     def poll(self) -> str:
