@@ -95,7 +95,7 @@ def _ml2(site: Site) -> ini.Document:
              for entry in [f"{name}:{first}:{last}" for first, last in provider.vlan_ranges] or [name]]
     if backends.PHYSICAL_NETWORK in (network.physical_network for network in ovn.external_networks.values()):
         vlans.append(backends.PHYSICAL_NETWORK)
-    bfd = {"ha_failover_strategy": "manual", "bfd_min_rx": site.timers.ms("ovn.bfd_min_rx")}
+    bfd: oslo.Section = {"ha_failover_strategy": "manual", "bfd_min_rx": site.timers.ms("ovn.bfd_min_rx")}
     return ini.oslo({
         "ml2": {
             "type_drivers": "flat,geneve,vlan" if vlans else "flat,geneve",
