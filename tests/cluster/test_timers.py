@@ -197,7 +197,7 @@ def test_an_override_is_marked_and_followed_by_what_depends_on_it() -> None:
 def test_an_override_that_misses_the_target_warns_with_chain_and_excess() -> None:
     timers = derive(cluster(5, galera__suspect_timeout="4s"))
     assert ("galera.suspect_timeout misses the recovery target: recovery after replication cut: SQL standing "
-            "connection may take 5.8 s, 800 ms more than recover_within 5 s"
+            "connection may take 5.4 s, 400 ms more than recover_within 5 s"
             ) in [item.summary for item in timers.warnings]
     assert {item.where for item in timers.warnings} == {"overrides.galera.suspect_timeout"}
 

@@ -66,7 +66,8 @@ def test_the_steps_run_in_order_and_have_their_probes(context_of, example, node,
 
 
 @pytest.mark.parametrize(("example", "node", "scripts"), [
-    ("three-controllers.yaml", "ctl1", {"errands.py", "galera_health.py", "haproxy_alive"}),
+    ("three-controllers.yaml", "ctl1",
+     {"broker_guard.py", "errands.py", "galera_health.py", "haproxy_alive"}),
     ("cloud.yaml", "cmp1", {"ovn_chassis.py"})])
 def test_the_scripts_on_the_nodes_read_the_mark(context_of, example, node, scripts) -> None:
     files = context_of(example).blueprint.files[node]

@@ -25,7 +25,6 @@ from fournines.cluster.timers.pacemaker import DISK_EVERY_S, SERVICE_S, TAKEOVER
 from fournines.cluster.timers.timer import Timers
 
 POLL_SHARE = 0.2    # the health endpoint's poll interval, as a fraction of the shortest dependent wait
-JOIN_ROUNDS = 2     # how often Galera's survivors may wait for a repeated join message
 VOTE_S = 0.5        # from an arbitrator's decision to quorum, over TLS
 ELECTION_S = 0.5    # a quorum queue's election after its leader is suspected; measured: 0.34 to 0.37 s
 
@@ -83,7 +82,7 @@ def given_up(timers: Timers) -> tuple[Term, Term]:
              *suspected_s(timers.seconds("galera.suspect_timeout"), timers.seconds("galera.keepalive_period"),
                           timers.seconds("galera.inactive_check_period"))),
         Term("the surviving members agree", ("galera.join_retrans_period",), 0.0,
-             JOIN_ROUNDS * timers.seconds("galera.join_retrans_period")),
+             timers.seconds("galera.join_retrans_period")),
     )
 
 
