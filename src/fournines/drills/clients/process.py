@@ -113,6 +113,10 @@ class ClientProcess:
             self._running_tasks.add(path)
             self.command(f"start {path}")
 
+    async def tasks_ended(self, timeout_s: float, progress: Callable[[str], None]) -> None:
+        """Wait until the tasks that have been started have ended, or the timeout."""
+        await until_none(lambda: sorted(self._running_tasks) if self.is_running else [], progress, timeout_s)
+
     async def settled(self, timeout_s: float, progress: Callable[[str], None]) -> None:
         """Wait until every task has ended and every path has had a success since now, or the timeout."""
         since_s = time.monotonic()

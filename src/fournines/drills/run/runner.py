@@ -57,6 +57,8 @@ from fournines.errors import DrillError, GateTimeout, Refused
 BEFORE = "before.json"      # in a run's folder
 PATIENCE_S = 60.0           # for a healthy start: a member may be busy, or still recovering
 CLOUD_PATIENCE = 5          # times as long: a cloud has many more probes, and its daemons start slowly
+WARM_UP_S = 60.0            # for a cloud's first requests, which open its pools and fill its caches
+TASKS_S = 180.0             # for the server and the transfer, before a lab's machine is powered on again
 TRANSFER_LEAD_S = 10.0      # the large transfer begins this long before the fault
 TURN_TIMEOUT_S = 120.0      # for recovery between two turns of a rolling drill
 FAILED_COMMAND_S = 15.0     # for recovery without a fault, if the command failed
@@ -224,7 +226,10 @@ class _Run(ClientRun):
                                        Observation(True, "no fault was injected"), injected_s, healed_s)
 
     async def _baseline(self, clients: ClientProcess) -> _Baseline:
-        before = _Baseline(await self._env.work(), await self._traces(0.0), time.monotonic())
+        work, found = await self._env.work(), await self._traces(0.0)
+        if has_many_services(self._env.cluster):
+            await clients.settled(WARM_UP_S, self._tell)
+        before = _Baseline(work, found, time.monotonic())
         self._tell(f"measuring a baseline for {self._drill.baseline_s:g} s")
         lead_s = min(TRANSFER_LEAD_S, self._drill.baseline_s)
         await asyncio.sleep(self._drill.baseline_s - lead_s)
@@ -250,6 +255,9 @@ class _Run(ClientRun):
         if self._jobs and self._fault.effect in SILENCING and not (extent.blocks or extent.is_beyond):
             hold = partial(self._jobs.before_undo, injected_s + self._lag_s,
                            injected_s + self._lag_s + self._target_s)
+        elif self._env.made_of and Capability.POWER in self._drill.needs and not extent.is_beyond:
+            # A lab host has too little CPU for a node's boot and the tasks at once.
+            hold = partial(clients.tasks_ended, TASKS_S, self._tell)
         with self._creating_a_server(clients, extent):
             effect, healed_s = await self._injector.inject([*beside, *node_faults], blocks=extent.blocks,
                                                            hold=hold)

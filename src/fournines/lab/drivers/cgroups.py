@@ -1,5 +1,5 @@
 """A control group for each node, which freezes it, holds its systemd's groups and gives it an equal CPU
-share, except while it boots (``boot_share.py``).
+share. With cgroup v1, its starting daemons get a much smaller one (``starting_share.py``).
 
 Without its own group, each node would share one in systemd's hierarchy and kill the others' services. The
 groups are at the top of the hierarchy, beside those of the host's systemd, as with other container runtimes.
@@ -25,7 +25,7 @@ V1_SYSTEMD = "name=systemd"
 V1_SHARES = "cpu"     # cpu.shares, equal for all groups by default
 V2_SHARES = "+cpu"    # cpu.weight, likewise, once the parent groups enable the controller
 V1_QUOTA, V2_QUOTA = "cpu.cfs_quota_us", "cpu.max"
-WEIGHTS = ("cpu.shares", "cpu.weight")
+STARTING_SHARES = 128       # an eighth of a node's
 QUOTA_PERIOD_US = 100_000   # the kernel's default period for a quota
 # With RT_GROUP_SCHED, real-time scheduling needs a budget, which comes out of the parent group's. In percent
 # of each core: for all labs, one lab and one node.
@@ -91,6 +91,13 @@ class ControlGroup:
         groups, because in v2 a group with children and controllers can hold no processes."""
         return tuple(directory / "visitors" for directory in self.directories)
 
+    @property
+    def starting(self) -> tuple[Path, Path] | None:
+        """With cgroup v1: its CPU group, and the sibling for its starting daemons. In v2, they could not
+        leave the groups of their systemd."""
+        mount = next((each.mount for each in self._hierarchies if each.quota == V1_QUOTA), None)
+        return mount and (mount / self._path, mount / self._path.with_name(f"{self._path.name}+starting"))
+
     def create(self) -> None:
         for directory in self.visitors:
             _make(directory)
@@ -100,6 +107,10 @@ class ControlGroup:
                     (above / "cgroup.subtree_control").write_text(V2_SHARES)
             if each.quota == V1_QUOTA:
                 self._allow_real_time(each.mount)
+        if self.starting:
+            _, low = self.starting
+            _make(low)
+            (low / "cpu.shares").write_text(str(STARTING_SHARES))
 
     def _allow_real_time(self, mount: Path) -> None:
         """Give the node a real-time scheduling budget."""
@@ -141,12 +152,6 @@ class ControlGroup:
         told = dict(line.split() for line in (file.parent / "cpu.stat").read_text().splitlines())
         return int(told.get("nr_throttled", 0))
 
-    @property
-    def weight_file(self) -> Path | None:
-        """The file with its CPU weight, if this host has a CPU controller."""
-        files = (directory / name for directory in self.directories for name in WEIGHTS)
-        return next((file for file in files if file.exists()), None)
-
     def _quota(self) -> Path | None:
         files = (each.mount / self._path / each.quota for each in self._hierarchies if each.quota)
         return next((file for file in files if file.exists()), None)
@@ -166,7 +171,7 @@ class ControlGroup:
     def remove(self) -> None:
         """Remove the groups once their processes have exited, and the lab's groups if they are empty."""
         end = time.monotonic() + REMOVE_TIMEOUT_S
-        for directory in self.directories:
+        for directory in (*(self.starting or ())[1:], *self.directories):
             while not _removed(directory):
                 if time.monotonic() > end:
                     raise LabError(f"control group {directory} still has processes",

@@ -30,6 +30,7 @@ from fournines.lab.image import rootfs
 from fournines.lab.network.bridges import LabLinks
 from fournines.lab.paths import NodePaths
 from fournines.lab.process import run, start_detached
+from fournines.on_node.openstack.gentle_start import STARTING_NICE
 
 INIT_TIMEOUT_S = 120.0
 DEATH_TIMEOUT_S = 60.0
@@ -198,9 +199,9 @@ class ProcessMachine(ABC):
             state = replace(self._start(group), cut=self._state().cut)
             write_machine(self._paths.state, state)
             self._links.plug(self._name, self.networks, cut=state.cut)
-            if (weight_file := group.weight_file) is not None:
-                start_detached([*script("boot_share"), *map(str, (weight_file, *group.visitors))],
-                               self._paths.console, {})
+            if group.starting:
+                arguments = map(str, (STARTING_NICE, *group.starting, *group.visitors))
+                start_detached([*script("starting_share"), *arguments], self._paths.console, {})
         except BaseException:
             self._destroy(group)
             self._clean_up()

@@ -19,6 +19,7 @@ SETUP_UNIT = "fournines-ovn-chassis.service"
 SYSTEM_ID = "/etc/openvswitch/system-id.conf"
 SETUP_FILES = ("/usr/lib/fournines/ovn_chassis.py", "/etc/fournines/ovn-chassis.json",
                f"/etc/systemd/system/{SETUP_UNIT}")
+HOLD_ARP = "/usr/lib/fournines/hold_arp.py"
 AS_GATEWAY = "enable-chassis-as-gw"
 _DELETE_TUNNELS = (f"systemctl is-active --quiet {CONTROLLER_UNIT} || "
                    "ovs-vsctl --bare --columns=name find Port 'external_ids:ovn-chassis-id!=none' | "
@@ -47,8 +48,14 @@ def files(site: Site, spec: OvnSpec, node: Node) -> tuple[NodeFile, ...]:
         NodeFile(unit, systemd.emit(_setup_unit(site.cluster, node, (program, settings))).encode()),
         _controller_drop_in(site, node),
         _switch_drop_in(node),
+        *((script("ovn", HOLD_ARP),) if other_gateways(site.cluster, node) else ()),
         *(tls.of_chassis(node).files(site, node) if site.cluster.tls.backends else ()),
     )
+
+
+def other_gateways(cluster: Cluster, node: Node) -> list[str]:
+    """None for a node that is no gateway."""
+    return [each.name for each in cluster.with_role(GATEWAY) if node.has(GATEWAY) and each != node]
 
 
 def _controller_drop_in(site: Site, node: Node) -> NodeFile:
@@ -56,9 +63,13 @@ def _controller_drop_in(site: Site, node: Node) -> NodeFile:
     Its next start leaves the flows in the switch until it has computed all of them again."""
     wait_ms = sizes.OVN_KEEP_FLOWS_MS.of(site.cluster)
     keep_flows = (*_VSCTL, "set", "Open_vSwitch", ".", f"external_ids:{_KEEP_FLOWS}={wait_ms}")
+    commands: dict[str, tuple[str, ...]] = {"ExecStopPost": keep_flows}
+    if others := other_gateways(site.cluster, node):
+        commands["ExecStartPre"] = (HOLD_ARP, "hold", "--at-first-start")
+        commands["ExecStartPost"] = ("/usr/bin/setsid", "--fork", HOLD_ARP, "release", *others)
     return drop_in(site, CONTROLLER_UNIT, after=SETUP_UNIT,
                    stop=_STOP_GATEWAY if node.has(GATEWAY) else (*_STOP, "--restart"),
-                   further={"ExecStopPost": "-" + systemd.command(keep_flows)})
+                   further={key: "-" + systemd.command(command) for key, command in commands.items()})
 
 
 def _switch_drop_in(node: Node) -> NodeFile:

@@ -53,5 +53,11 @@ def resume(site: Site, node: str) -> Work:
     if node not in health.gateways(site.cluster):
         return Work()
     options = chassis.gateway_options(site.cluster, site.cluster.node(node))
-    return Work((Step("ovn: offer the node as a gateway again", On.EACH, {node: (_set(options),)},
+    requests: tuple[Run, ...] = (_set(options),)
+    if others := chassis.other_gateways(site.cluster, site.cluster.node(node)):
+        # Until the next apply, a node may lack the script.
+        hold = Run(("env", chassis.HOLD_ARP, "hold"), check=False)
+        release = Run(("systemd-run", "--collect", chassis.HOLD_ARP, "release", *others), check=False)
+        requests = (hold, *requests, release)
+    return Work((Step("ovn: offer the node as a gateway again", On.EACH, {node: requests},
                       why="routers may fail over to it", unless=Fact(IS_GATEWAY)),), _probes(site, node))
