@@ -162,9 +162,10 @@ def _count_of(reply: Mapping[str, JsonValue]) -> int:
 
 
 async def _run_jobs(file: Path, for_s: float) -> None:
-    """The drill prints its own report."""
+    """The drill prints its own report. Its uploads and its server would take the CPU from the jobs."""
+    skipped = [f"--skip={path}" for path in ("images", "transfer", "server")]
     drill = await asyncio.create_subprocess_exec(*FOURNINES, "drill", "run", "no-fault", file, "--jobs",
-                                                 "--watch", f"{for_s:g}s")
+                                                 "--watch", f"{for_s:g}s", *skipped)
     await drill.wait()
 
 

@@ -1,5 +1,5 @@
 """A control group for each node, which freezes it, holds its systemd's groups and gives it an equal CPU
-share. With cgroup v1, its starting daemons get a much smaller one (``starting_share.py``).
+share. With cgroup v1, its starting daemons get only idle CPU time (``starting_share.py``).
 
 Without its own group, each node would share one in systemd's hierarchy and kill the others' services. The
 groups are at the top of the hierarchy, beside those of the host's systemd, as with other container runtimes.
@@ -25,7 +25,6 @@ V1_SYSTEMD = "name=systemd"
 V1_SHARES = "cpu"     # cpu.shares, equal for all groups by default
 V2_SHARES = "+cpu"    # cpu.weight, likewise, once the parent groups enable the controller
 V1_QUOTA, V2_QUOTA = "cpu.cfs_quota_us", "cpu.max"
-STARTING_SHARES = 128       # an eighth of a node's
 QUOTA_PERIOD_US = 100_000   # the kernel's default period for a quota
 # With RT_GROUP_SCHED, real-time scheduling needs a budget, which comes out of the parent group's. In percent
 # of each core: for all labs, one lab and one node.
@@ -110,7 +109,8 @@ class ControlGroup:
         if self.starting:
             _, low = self.starting
             _make(low)
-            (low / "cpu.shares").write_text(str(STARTING_SHARES))
+            with contextlib.suppress(OSError):   # before Linux 5.15
+                (low / "cpu.idle").write_text("1")
 
     def _allow_real_time(self, mount: Path) -> None:
         """Give the node a real-time scheduling budget."""

@@ -3,8 +3,9 @@
     python3 -I -S starting_share.py NICENESS MACHINE_GROUP LOW_GROUP VISITORS_GROUP...
 
 A node gives a daemon a high niceness while it starts, but that only counts within the machine's share of the
-host. So such a process is moved to a group of low weight, and back afterwards. Real servers need nothing like
-it. The script joins the machine's groups, and so ends with it. Standard library only.
+host. So such a process is moved to a group that gets only idle time, and back afterwards. Real servers need
+nothing like it. The script joins the machine's groups, and so ends with it.
+Standard library only.
 """
 
 from __future__ import annotations

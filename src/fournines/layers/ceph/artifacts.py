@@ -26,6 +26,7 @@ KEYS = "/usr/lib/fournines/ceph_keys.py"
 BOOTSTRAP_KEYRING = "/etc/fournines/ceph.mon.keyring"
 OSD_FILE = "/srv/fournines/ceph/block"
 RESTART_DELAY_S = 3
+_MONITOR_BACKOFF_S = 0.05
 
 Options = Mapping[str, Scalar]
 
@@ -94,8 +95,9 @@ def config(site: Site, ceph: Topology, node: Node) -> str:
             **public, "auth_allow_insecure_global_id_reclaim": False,
             # Otherwise each past failure of an OSD lengthens its grace, beyond the recovery target.
             "mon_osd_adjust_heartbeat_grace": False,
-            # A rebooted monitor needs several attempts to reach a peer, and elections repeat until it does.
-            "ms_max_backoff": 1,
+            # Peers refuse a rebooted monitor as stale until it has made more connections than before its
+            # loss (global_seq in ProtocolV2.cc). Elections repeat meanwhile, and block new clients.
+            "ms_initial_backoff": _MONITOR_BACKOFF_S, "ms_max_backoff": _MONITOR_BACKOFF_S,
             "mon_cluster_log_file_level": "info", "mgr_initial_modules": "iostat",
             "osd_crush_chooseleaf_type": 3 if ceph.racks else 1}
         sections["mgr"] = public
