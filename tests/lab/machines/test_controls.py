@@ -8,9 +8,11 @@ import subprocess
 import pytest
 
 from fournines.errors import CommandFailed, LabError
+from fournines.lab.drivers.cgroups import ControlGroup
 from fournines.lab.drivers.driver import Power
 from fournines.lab.lab import Lab
 from fournines.lab.process import run
+from fournines.on_node.openstack.gentle_start import STARTING_NICE
 from lab.conftest import assert_silent_power_loss, connect, eventually, on, pings
 from selection import ONE_PER_DEBIAN
 
@@ -71,6 +73,18 @@ def test_a_throttled_machine_gets_its_share_and_no_more(lab: Lab) -> None:
         machine.throttle(0)
     assert machine.throttled == 0
     eventually(lambda: float(on(lab, "ctl3", *work)) > 0.4, "ctl3 gets more CPU time again")
+
+
+def test_a_starting_daemon_leaves_the_machine_s_share_until_it_has_started(lab: Lab) -> None:
+    groups = ControlGroup(lab.name, "ctl3").starting
+    if groups is None:
+        pytest.skip("needs cgroup v1")
+    starting = groups[1] / "cgroup.procs"
+    on(lab, "ctl3", "systemd-run", "--unit=starts", f"--nice={STARTING_NICE}", "sleep", "600")
+    eventually(starting.read_text, "it gets only idle time")
+    on(lab, "ctl3", "sh", "-c", "renice -n 0 -p $(systemctl show --property=MainPID --value starts)")
+    eventually(lambda: not starting.read_text(), "it is back in the machine's group")
+    on(lab, "ctl3", "systemctl", "stop", "starts")
 
 
 def test_a_power_loss_is_silent_and_keeps_the_disk(lab: Lab) -> None:
