@@ -18,6 +18,7 @@ import argparse
 import asyncio
 import csv
 import io
+import os
 import subprocess
 import sys
 import tempfile
@@ -32,7 +33,7 @@ from fournines.blueprint.requests import Failed, JsonValue, Request, Run, UnixAs
 from fournines.drills.clients.history import HistoryWriter, read
 from fournines.drills.clients.process import client_process
 from fournines.drills.model.settings import PERIOD_S
-from fournines.lab.lab import Lab
+from fournines.lab.drivers.cgroups import ControlGroup
 from fournines.layers.haproxy.haproxy_config import SOCKET
 from fournines.layers.haproxy.vrrp_quorum import UNIT as VRRP_QUORUM
 from fournines.layers.memcached.artifacts import WATCHDOG_UNIT as CACHE_WATCHDOG
@@ -47,6 +48,7 @@ ROOT = Path(__file__).resolve().parents[2]
 EXAMPLE = ROOT / "examples" / "three-controllers.yaml"
 FOURNINES = (sys.executable, "-m", "fournines")
 SETTLE_S = 8.0        # longer than the slowest alarm takes to show
+PUNCTUAL = -20        # this script's niceness during a freeze
 QUIET_S = 60.0
 BUSY_PROCESSES = 4    # default per node; three nodes share the host's CPUs
 MORE_OFTEN = 10.0     # default request rate, relative to a drill's
@@ -112,8 +114,10 @@ async def _stall_all(options: argparse.Namespace) -> int:
         total += await count("quiet", 1, lambda: asyncio.sleep(QUIET_S))
         for stall_ms in options.freeze_ms if options.stalls else ():
             for node in opened.cluster.controllers:
+                lengths_s: list[float] = []
                 total += await count(f"{node.name} frozen for {stall_ms} ms", options.stalls,
-                                     partial(_freeze, opened, node.name, stall_ms / 1000))
+                                     partial(_freeze, opened, node.name, stall_ms / 1000, lengths_s))
+                print(f"the longest took {max(lengths_s) * 1000:.0f} ms", flush=True)
         if busy_s:
             what = f"{busy} busy processes per node and clients {often:g} times as often, for {busy_s:g} s"
             total += await count(what, 1, lambda: _saturate(opened, nodes, busy_s, busy, often))
@@ -169,13 +173,18 @@ async def _run_jobs(file: Path, for_s: float) -> None:
     await drill.wait()
 
 
-async def _freeze(opened: Opened, node: str, stall_s: float) -> None:
-    machine = Lab(opened.cluster).machine(node)
-    await asyncio.to_thread(machine.freeze)
+async def _freeze(opened: Opened, node: str, stall_s: float, lengths_s: list[float]) -> None:
+    """Only its processes stop. The lab's own freeze also cuts the links, which can add a second."""
+    group, niceness = ControlGroup(opened.cluster.name, node), os.getpriority(os.PRIO_PROCESS, 0)
+    os.setpriority(os.PRIO_PROCESS, 0, PUNCTUAL)
+    began_s = time.monotonic()
     try:
-        await asyncio.sleep(stall_s)
+        group.freeze()
+        await asyncio.sleep(began_s + stall_s - time.monotonic())
     finally:
-        await asyncio.to_thread(machine.thaw)
+        group.thaw()
+        lengths_s.append(time.monotonic() - began_s)
+        os.setpriority(os.PRIO_PROCESS, 0, niceness)
 
 
 async def _saturate(opened: Opened, nodes: Mapping[str, Node], busy_s: float, busy: int,
