@@ -94,8 +94,11 @@ class ControlGroup:
     def starting(self) -> tuple[Path, Path] | None:
         """With cgroup v1: its CPU group, and the sibling for its starting daemons. In v2, they could not
         leave the groups of their systemd."""
-        mount = next((each.mount for each in self._hierarchies if each.quota == V1_QUOTA), None)
-        return mount and (mount / self._path, mount / self._path.with_name(f"{self._path.name}+starting"))
+        for each in self._hierarchies:
+            if each.quota == V1_QUOTA:
+                own = each.mount / self._path
+                return own, own.with_name(f"{own.name}+starting")
+        return None
 
     def create(self) -> None:
         for directory in self.visitors:

@@ -2,7 +2,9 @@
 """Give a unit a low CPU priority while it starts, so that it delays nothing that already serves.
 
 OpenStack's daemons compute for seconds before they do any work, and do not tell systemd when they are ready.
-One has started when it mostly sleeps. systemd's own StartupCPUWeight ends before such a start does.
+One has started once it is seen asleep. A stricter rule would keep one that already serves at the low
+priority, because a process that waits for a CPU looks busy. systemd's own StartupCPUWeight ends before such
+a start does.
 
 Installed as /usr/lib/fournines/gentle_start.py. systemd runs it as root (ExecStartPost), and it goes on in
 the background.
@@ -16,8 +18,8 @@ from collections import deque
 from contextlib import suppress
 
 STARTING_NICE = 10
-POLL_S, LONGEST_S = 0.5, 300.0
-POLLS, ASLEEP = 6, 5   # it was asleep at so many of the last so many polls
+POLL_S, LONGEST_S = 0.25, 300.0
+POLLS, ASLEEP = 8, 2   # it was asleep at so many of the last so many polls
 
 
 def threads_file() -> str:
