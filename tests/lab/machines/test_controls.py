@@ -76,10 +76,10 @@ def test_a_throttled_machine_gets_its_share_and_no_more(lab: Lab) -> None:
 
 
 def test_a_starting_daemon_leaves_the_machine_s_share_until_it_has_started(lab: Lab) -> None:
-    groups = ControlGroup(lab.name, "ctl3").starting
-    if groups is None:
+    group = ControlGroup(lab.name, "ctl3").starting
+    if group is None:
         pytest.skip("needs cgroup v1")
-    starting = groups[1] / "cgroup.procs"
+    starting = group / "cgroup.procs"
     on(lab, "ctl3", "systemd-run", "--unit=starts", f"--nice={STARTING_NICE}", "sleep", "600")
     eventually(starting.read_text, "it gets only idle time")
     on(lab, "ctl3", "sh", "-c", "renice -n 0 -p $(systemctl show --property=MainPID --value starts)")

@@ -91,14 +91,16 @@ class ControlGroup:
         return tuple(directory / "visitors" for directory in self.directories)
 
     @property
-    def starting(self) -> tuple[Path, Path] | None:
-        """With cgroup v1: its CPU group, and the sibling for its starting daemons. In v2, they could not
-        leave the groups of their systemd."""
-        for each in self._hierarchies:
-            if each.quota == V1_QUOTA:
-                own = each.mount / self._path
-                return own, own.with_name(f"{own.name}+starting")
-        return None
+    def v1_cpu(self) -> Path | None:
+        """Its group in cgroup v1's CPU hierarchy, if this host has that."""
+        return next((each.mount / self._path for each in self._hierarchies if each.quota == V1_QUOTA), None)
+
+    @property
+    def starting(self) -> Path | None:
+        """The sibling of ``v1_cpu`` for its starting daemons. In v2, they could not leave the groups of
+        their systemd."""
+        own = self.v1_cpu
+        return None if own is None else own.with_name(f"{own.name}+starting")
 
     def create(self) -> None:
         for directory in self.visitors:
@@ -109,11 +111,10 @@ class ControlGroup:
                     (above / "cgroup.subtree_control").write_text(V2_SHARES)
             if each.quota == V1_QUOTA:
                 self._allow_real_time(each.mount)
-        if self.starting:
-            _, low = self.starting
-            _make(low)
+        if starting := self.starting:
+            _make(starting)
             with contextlib.suppress(OSError):   # before Linux 5.15
-                (low / "cpu.idle").write_text("1")
+                (starting / "cpu.idle").write_text("1")
 
     def _allow_real_time(self, mount: Path) -> None:
         """Give the node a real-time scheduling budget."""
@@ -174,7 +175,7 @@ class ControlGroup:
     def remove(self) -> None:
         """Remove the groups once their processes have exited, and the lab's groups if they are empty."""
         end = time.monotonic() + REMOVE_TIMEOUT_S
-        for directory in (*(self.starting or ())[1:], *self.directories):
+        for directory in filter(None, (self.starting, *self.directories)):
             while not _removed(directory):
                 if time.monotonic() > end:
                     raise LabError(f"control group {directory} still has processes",

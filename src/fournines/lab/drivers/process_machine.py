@@ -200,7 +200,7 @@ class ProcessMachine(ABC):
             write_machine(self._paths.state, state)
             self._links.plug(self._name, self.networks, cut=state.cut)
             if group.starting:
-                arguments = map(str, (STARTING_NICE, *group.starting, *group.visitors))
+                arguments = map(str, (STARTING_NICE, group.v1_cpu, group.starting, *group.visitors))
                 start_detached([*script("starting_share"), *arguments], self._paths.console, {})
         except BaseException:
             self._destroy(group)

@@ -84,7 +84,7 @@ def main(command: str, *arguments: str) -> None:
     """A gateway's switch starts without tunnels."""
     if command == "release":
         release(arguments)
-    elif not (arguments and tunnels()):
+    elif "--at-first-start" not in arguments or not tunnels():
         hold()
 
 
