@@ -7,6 +7,7 @@ from collections import Counter
 from collections.abc import Iterator
 from itertools import combinations
 
+from fournines.cluster import racks
 from fournines.cluster.document import Path, Problem
 from fournines.cluster.schema import USUAL_DOMAINS
 from fournines.cluster.topology import Cluster
@@ -14,8 +15,10 @@ from fournines.findings import Finding, Severity
 
 
 def single_points_of_failure(cluster: Cluster) -> tuple[Finding, ...]:
-    """A warning for each failure domain that holds a majority, two votes at once, or two networks."""
-    return (*_shared_domains(cluster), *_beside_a_voter(cluster), *_shared_switch(cluster))
+    """A warning for each failure domain that holds a majority, two votes at once, or two networks, and for
+    each other rack that the recovery target does not cover."""
+    return (*_shared_domains(cluster), *_needed_racks(cluster), *_beside_a_voter(cluster),
+            *_shared_switch(cluster))
 
 
 def similar_domains(cluster: Cluster) -> Iterator[Problem]:
@@ -40,9 +43,7 @@ def similar_domains(cluster: Cluster) -> Iterator[Problem]:
 
 
 def _shared_domains(cluster: Cluster) -> Iterator[Finding]:
-    count = len(cluster.voters)
-    # With fencing, one of two nodes is enough.
-    enough = 1 if count == 2 and "membership" in cluster.layers else count // 2 + 1
+    count, enough = len(cluster.voters), racks.votes_needed(cluster)
     members = Counter((kind, value) for node in cluster.voters for kind, value in node.domains.items())
     for (kind, value), shared in members.items():
         if "+" in value:
@@ -51,6 +52,15 @@ def _shared_domains(cluster: Cluster) -> Iterator[Finding]:
             who = "every node is" if shared == count else f"{shared} of {count} nodes are"
             yield Finding(Severity.WARNING, f"{who} on {kind} {value}: when it fails, no majority is left",
                           f"spread the nodes over at least three values of {kind}", where=cluster.name)
+
+
+def _needed_racks(cluster: Cluster) -> Iterator[Finding]:
+    """The loss of a rack with one node is that of the node."""
+    for rack, nodes in racks.racks(cluster).items():
+        if len(nodes) > 1 and not racks.has_majority(cluster, rack):
+            for what, remedy in racks.losses(cluster, rack):
+                yield Finding(Severity.WARNING, f"the recovery target does not cover rack {rack}: {what}",
+                              remedy, where=cluster.name)
 
 
 def _beside_a_voter(cluster: Cluster) -> Iterator[Finding]:

@@ -14,6 +14,7 @@ from fournines.drills.catalog import (
     machines,
     pacemaker,
     processes,
+    racks,
     resources,
     rolling,
 )
@@ -23,7 +24,7 @@ FAMILIES: Mapping[str, tuple[Drill, ...]] = {
     "processes": processes.DRILLS, "auxiliary": auxiliary.DRILLS, "links": links.DRILLS,
     "machines": machines.DRILLS, "resources": resources.DRILLS, "pacemaker": pacemaker.DRILLS,
     "arbitrator": arbitrator.DRILLS, "cascades": cascades.DRILLS, "rolling": rolling.DRILLS,
-    "cloud": cloud.DRILLS, "instances": instances.DRILLS}
+    "cloud": cloud.DRILLS, "instances": instances.DRILLS, "racks": racks.DRILLS}
 DRILLS: Mapping[str, Drill] = {drill.name: drill for family in FAMILIES.values() for drill in family}
 
 _PLAIN_WORDS = {"api-errands": "api-agent-check", "swallow": "blackhole", "copy-guard": "brick-watchdog",

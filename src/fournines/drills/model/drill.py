@@ -107,6 +107,7 @@ class Target(StrEnum):
     SOUTHBOUND_LEADER = "ovn-southbound-leader"
     ETCD_LEADER = "etcd-leader"
     INSTANCE_HOST = "instance-host"   # the compute that runs the drill's instance
+    RACK = "rack"                   # every node of a rack that does not run the drill's instance
     ONE = "one"                     # any candidate, chosen by the seed
     OTHER = "other"                 # not the VIP holder; for a second fault, not the first's target
     MINORITY = "minority"           # the largest minority, chosen by the seed
@@ -121,7 +122,7 @@ class Target(StrEnum):
     @property
     def is_several(self) -> bool:
         """Whether it may be more than one node."""
-        return self in (Target.MINORITY, Target.MAJORITY, Target.ALL)
+        return self in (Target.MINORITY, Target.MAJORITY, Target.ALL, Target.RACK)
 
     def how_many(self, controllers: int) -> int:
         """The number of nodes, out of that many candidates. 0 if they have no minority."""

@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from fournines.cluster.topology import CONTROLLER
-from fournines.drills.model.drill import SILENCING, Drill
+from fournines.drills.model.drill import SILENCING, Drill, Target
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,8 +30,8 @@ class Extent:
 
     @property
     def is_beyond(self) -> bool:
-        """Whether this is more than a single failure."""
-        return self._hit > 1
+        """Whether this is more than a single failure. That of a rack is one."""
+        return self._hit > 1 and self.drill.fault.target is not Target.RACK
 
     @property
     def blocks(self) -> bool:

@@ -55,6 +55,8 @@ def role(target: Target, address: str, unit: str, *, named: bool, node_role: str
 
     A node that was named, drawn or chosen by Pacemaker is described by its unit.
     """
+    if target is Target.RACK:
+        return Role("which is in the rack", "was in the rack", "the rack")
     if named or target.is_drawn or target in (Target.ALL, Target.NETWORK):
         kind = node_role if node_role == CONTROLLER else f"{node_role} node".strip()
         does, did = (f"runs {unit}", f"ran {unit}") if unit else (f"is a {kind}", f"was a {kind}")

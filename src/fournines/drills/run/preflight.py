@@ -11,9 +11,9 @@ from fournines.cluster.topology import Cluster
 from fournines.drills.catalog.cloud import BUILT_IN_CEPH, VOLUME_BACKUPS
 from fournines.drills.catalog.instances import RECOVERY
 from fournines.drills.clients.endpoints import is_one
-from fournines.drills.model.drill import Drill
+from fournines.drills.model.drill import Drill, Target
 from fournines.drills.observe.environment import Environment, Health
-from fournines.drills.run import actions
+from fournines.drills.run import actions, racks
 from fournines.drills.run.retarget import redirected, refuse_what_makes_no_sense
 from fournines.drills.store.writer import RunFolder, armed, broken_by
 from fournines.engine.wait import wait_until
@@ -66,6 +66,8 @@ def why_not_of(drill: Drill, cluster: Cluster) -> str:
         if "api" in cluster.layers else []
     if units and drill.fault.unit not in units[0]:
         return f"needs {drill.fault.unit}, which the cluster's {drill.service} does not have"
+    if drill.fault.target is Target.RACK and not racks.spare_racks(cluster):
+        return "needs a rack of several nodes that the cluster can lose"
     if drill.rolling and is_one(cluster, drill.layer):
         return f"is a rolling restart, but the cluster's {drill.layer} is active-passive"
     return ""

@@ -8,6 +8,7 @@ from dataclasses import replace
 from fournines.cluster.topology import CONTROLLER, GATEWAY, Cluster
 from fournines.drills.clients.endpoints import is_one
 from fournines.drills.model.drill import Act, Drill, Fault, Target
+from fournines.drills.run import racks
 from fournines.errors import Refused
 
 ROLES: Mapping[str, str] = {
@@ -22,7 +23,9 @@ _LAYERS = {Target.DATABASE_WRITER: "database", Target.QUEUE_LEADER: "messaging",
 
 
 def target_of(drill: Drill, named: str) -> Target | None:
-    """The drill's target. None if ``named`` is a node."""
+    """The drill's target. None if ``named`` is a node or a rack."""
+    if named and drill.fault.target is Target.RACK:
+        return None
     return Target(named) if named in ROLES else None if named else drill.fault.target
 
 
@@ -46,6 +49,9 @@ def redirected(drill: Drill, named: str, cluster: Cluster) -> Drill:
 
 def refuse_what_makes_no_sense(drill: Drill, named: str, cluster: Cluster) -> None:
     """Raises ``Refused``, with a remedy, if the drill cannot be redirected there."""
+    if named and drill.fault.target is Target.RACK:
+        racks.refuse_unless_spare(cluster, named)
+        return
     if not named or named == drill.fault.target:
         return
     controllers, kind = drill.fault.candidates(cluster), drill.fault.role or "node"

@@ -40,7 +40,7 @@ from fournines.drills.observe.leftovers import Everywhere, Traces, traces
 from fournines.drills.observe.liveness import Work, no_work
 from fournines.drills.observe.readback import bank_state_everywhere, drop, rows_everywhere
 from fournines.drills.observe.sampling import START_TIMEOUT_S, Sampling, sampling
-from fournines.drills.run import actions, real_power
+from fournines.drills.run import actions, racks, real_power
 from fournines.drills.run.client_run import ClientRun, run_name
 from fournines.drills.run.convergence import confirm, converge
 from fournines.drills.run.injector import Injector
@@ -116,6 +116,7 @@ class _Run(ClientRun):
         if self._by_bmc:
             self._drill = replace(drill, converge_s=drill.converge_s + real_power.BOOT_S)
         self._violated = False
+        self._rack: tuple[str, ...] = ()
         self._sightings: list[Sighting] = []
         self._patience = CLOUD_PATIENCE if has_many_services(env.cluster) else 1
 
@@ -130,6 +131,8 @@ class _Run(ClientRun):
             if self._env.tenant is not None:
                 self._settings = replace(self._settings, tenant=await self._env.tenant(self._tell))
             try:
+                if self._fault.target is Target.RACK:
+                    await self._choose_rack()
                 with self._unknown_if_starved(cpu_load):
                     began_s = await (self._restart_instance if self._fault.target is Target.INSTANCE_HOST
                                      else self._experiment)(cpu_load)
@@ -171,6 +174,14 @@ class _Run(ClientRun):
                 f"the cluster is not healthy: {timeout.last_seen}",
                 hint="repair it first ('fournines verify'); a drill would be a second failure") from None
 
+    async def _choose_rack(self) -> None:
+        cluster, tenant = self._env.cluster, self._settings.tenant
+        hosts: tuple[str, ...] = ()
+        if tenant is not None and tenant.server_id:
+            hypervisors = {node.name: self._env.nodes[node.name] for node in cluster.computes}
+            hosts = await instance_hosts.hosts(hypervisors, tenant.server_id)
+        self._rack = racks.choose(cluster, self._named, self._seed, hosts)
+
     async def _restart_instance(self, cpu_load: Sequence[Reading]) -> float:
         """The experiment for a fault of the instance's compute. RPC calls might come from that compute, and
         listings and uploads would only compete with the evacuation for the APIs."""
@@ -202,7 +213,7 @@ class _Run(ClientRun):
                 if silent:
                     raise DrillError(f"no samples from {', '.join(silent)}",
                                      hint="a drill must be able to sample every controller")
-                async with self._clients() as clients, rpc_calls(self._env, clients):
+                async with self._clients() as clients, rpc_calls(self._env, clients, self._rack):
                     await self._await_service(clients)
                     if self._drill.injects:
                         return await self._inject_and_recover(samples, clients, cpu_load)
@@ -239,7 +250,7 @@ class _Run(ClientRun):
 
     async def _inject_and_recover(self, samples: Sampling, clients: ClientProcess,
                                   cpu_load: Sequence[Reading]) -> float:
-        finder = Targets(self._drill, self._env, self._settings, samples, self._named, self._seed)
+        finder = Targets(self._drill, self._env, self._settings, samples, self._named, self._seed, self._rack)
         at_first = await finder.find()
         if self._by_bmc:
             await real_power.refuse_unless_spare(self._env, finder.checked(at_first, at_first, self._fault))
@@ -266,8 +277,10 @@ class _Run(ClientRun):
                                                  Window(injected_s, healed_s))
             self._injector.injections = [replace(injection, injected_s=injected_s)
                                          for injection in self._injector.injections]
-        if self._fault.target is Target.INSTANCE_HOST:
-            await self._resume(targets[0])
+        if self._fault.target in (Target.INSTANCE_HOST, Target.RACK):
+            for name in targets:
+                if name in computes(self._env):
+                    await self._resume(name)
         if self._drill.then is not None:
             second, healed_s = await self._inject_again(self._drill.then, finder)
             effect = effect.then(second)
@@ -341,12 +354,13 @@ class _Run(ClientRun):
         """Start that task once the recovery target has passed, if a single fault is still present then.
 
         Nova does not resume a build whose controller fails, so a build during a failover proves nothing.
+        It also sends builds to a lost compute until it counts that as down.
         """
         drill = self._drill
         after_s = self._lag_s + self._env.cluster.recovery.recover_within_s
         timer = asyncio.get_running_loop().call_later(after_s, self._start_task, clients, SERVER)
         if (extent.is_beyond or extent.blocks or drill.then is not None or drill.rolling
-                or drill.instance_within_s):
+                or drill.instance_within_s or self._rack):
             timer.cancel()
         try:
             yield

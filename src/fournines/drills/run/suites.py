@@ -94,6 +94,7 @@ _FAMILY_SUMMARIES = {
     "rolling": "restarts of one controller at a time",
     "cloud": "OVN, Ceph, Swift, etcd and the computes' daemons",
     "instances": "loss of a compute, with instance recovery",
+    "racks": "a rack loses its power or its switch",
 }
 SUITES: Mapping[str, Suite] = {suite.name: suite for suite in (
     _of("smoke", "one drill of each kind, in five minutes",

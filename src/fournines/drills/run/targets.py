@@ -32,11 +32,11 @@ def computes(env: Environment) -> dict[str, Node]:
 
 class Targets:
     """The targets of one run. ``named`` replaces that of the main fault, and ``seed`` chooses among
-    equals."""
+    equals. ``rack`` has the nodes of the rack that fails, if one does."""
 
     def __init__(self, drill: Drill, env: Environment, settings: ClientSettings, samples: Sampling,
-                 named: str,
-                 seed: int) -> None:
+                 named: str, seed: int, rack: tuple[str, ...] = ()) -> None:
+        self._rack = rack
         self._drill, self._env, self._settings, self._samples = drill, env, settings, samples
         self._fault, self._named, self._seed = drill.fault, named, seed
         self._address = str(env.cluster.service_vip.address)
@@ -58,6 +58,8 @@ class Targets:
         candidates = [name for name in (fault or self._fault).candidates(self._env.cluster) if name != hit]
         others = tuple(name for name in candidates if hit or name not in holders)
         match (fault or self._fault).target:
+            case Target.RACK:
+                return self._rack
             case _ if self._named and fault is None:
                 return (self._named,)
             case Target.VIP_HOLDER:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator, Callable, Mapping, Sequence
+from collections.abc import AsyncIterator, Callable, Collection, Mapping, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import replace
 from pathlib import Path
@@ -143,12 +143,14 @@ def rpc_settings(secrets: Mapping[str, str], cluster: Cluster | None = None) -> 
 
 
 @asynccontextmanager
-async def rpc_calls(env: Environment, clients: ClientProcess) -> AsyncIterator[None]:
-    """Send RPC calls from the last compute node, and record them with the other clients' requests."""
+async def rpc_calls(env: Environment, clients: ClientProcess,
+                    failing: Collection[str] = ()) -> AsyncIterator[None]:
+    """Send RPC calls from the last compute that is not among the ``failing`` nodes, and record them with the
+    other clients' requests."""
     if env.rpc is None:
         yield
         return
-    node = env.cluster.with_role(COMPUTE)[-1].name
+    node = [each.name for each in env.cluster.with_role(COMPUTE) if each.name not in failing][-1]
     workload, stop = RpcWorkload(env.transports[node], env.rpc, RPC, PERIOD_S[RPC]), asyncio.Event()
 
     async def call() -> None:

@@ -19,6 +19,7 @@ from fournines.blueprint.predicate import Either, Evaluation, Fact, Not, Predica
 from fournines.blueprint.resources import Clone, Operation, Primitive, Resources, Restriction, operations
 from fournines.blueprint.snapshot import Snapshot
 from fournines.blueprint.steps import Gate, On, Step
+from fournines.cluster.racks import racks as racks_of
 from fournines.cluster.timers import Timers
 from fournines.cluster.topology import Cluster
 
@@ -64,6 +65,16 @@ def condition_id(level: int) -> str:
     return f"guard_of_computes_{level}"
 
 
+def _large_racks(cluster: Cluster, at_most: int) -> str:
+    """The computes of each rack that has more than ``at_most``, but no more than the other racks together."""
+    computes, found = cluster.remote_nodes, []
+    for nodes in racks_of(cluster).values():
+        names = [node.name for node in nodes if node in computes]
+        if at_most < len(names) <= len(computes) // 2:
+            found.append(",".join(names))
+    return " ".join(found)
+
+
 def resources(cluster: Cluster, timers: Timers, levels: Iterable[int] = ()) -> Resources:
     """The connection to each compute, the clone, and a condition for each of the fencing ``levels``. Nothing
     else runs on a compute."""
@@ -79,8 +90,10 @@ def resources(cluster: Cluster, timers: Timers, levels: Iterable[int] = ()) -> R
          Operation("monitor", MONITOR_S, spec.fence_after_s, on_fail="restart")),
         # One failure moves the connection to the next member. It expires after reconnect_interval.
         meta={"migration-threshold": "1"}) for node in cluster.remote_nodes)
+    racks = "" if spec.fence_at_most else _large_racks(cluster, spec.most_lost(len(connections)))
     conditions = tuple(Primitive(condition_id(level), f"stonith:{CONDITION_AGENT}", {
         "at_most": str(spec.most_lost(len(connections))), "pcmk_host_check": "static-list",
+        **({"racks": racks} if racks else {}),
         "pcmk_host_list": " ".join(each.id for each in connections), "pcmk_action_limit": "-1",
         "pcmk_off_timeout": f"{_CONDITION_S:g}s", "pcmk_off_retries": "1"},
         operations(timers, monitor_s=timers.seconds("pacemaker.fencing_interval")))

@@ -21,6 +21,7 @@ from fournines.layers.host import (
     health,
     interfaces,
     kernel_tables,
+    latency,
     log_rotation,
     logs,
     maintenance,
@@ -71,7 +72,7 @@ def contribute(site: Site) -> Contribution:
                     disks.invariant(nodes), *unfinished_rotation.invariants(site), *forwarding.invariants,
                     daemons.invariant(site.controllers), security.invariant(nodes)))
     return own.plus(controller_memory.contribution(site), kernel_tables.contribution(site.cluster),
-                    log_rotation.contribution(nodes), power.contribution(nodes))
+                    log_rotation.contribution(nodes), power.contribution(nodes), latency.contribution(site.cluster))
 
 
 def _lifecycle() -> Lifecycle:

@@ -20,7 +20,8 @@ class InstancesSpec:
     masakari, and the layer membership with a fencing device for every compute. fence_after: how long a
     compute may leave Pacemaker without an answer, from 5s to 5min. recover_within: how soon an instance must
     answer again in a drill, its boot included. fence_at_most: if more computes are lost at once, that is
-    taken for a network fault, and none is fenced. 0 is a quarter of the computes, and at least one."""
+    taken for a network fault, and none is fenced. 0 is a quarter of the computes and at least one, or those
+    of one rack if that has at most half of them."""
 
     CHANGES = _OFF
 

@@ -16,7 +16,7 @@ import json
 import socket
 import sys
 import time
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from xml.etree.ElementTree import fromstring
 
 from fournines.on_node.lib import polling
@@ -35,6 +35,8 @@ METADATA = """<?xml version="1.0" ?>
 <shortdesc lang="en">Fencing action</shortdesc></parameter>
 <parameter name="at_most" unique="0" required="1"><content type="integer"/>
 <shortdesc lang="en">How many computes may be lost at once</shortdesc></parameter>
+<parameter name="racks" unique="0" required="0"><content type="string"/>
+<shortdesc lang="en">Groups of computes that may be lost together, as a,b c,d</shortdesc></parameter>
 </parameters>
 <actions><action name="on"/><action name="off"/><action name="reboot"/><action name="monitor"/>
 <action name="metadata"/></actions>
@@ -101,8 +103,10 @@ def in_service() -> set[str]:
             if each["state"] != "offline" and not each["ban"]}
 
 
-def objection(target: str, at_most: int) -> str:
-    """Why the compute must not be fenced now. Empty if it may be."""
+def objection(target: str, at_most: int, racks: Sequence[set[str]] = ()) -> str:
+    """Why the compute must not be fenced now. Empty if it may be.
+
+    More than ``at_most`` may be lost if they share one of the ``racks``, and no member has lost another."""
     views = ask(survey()[1])
     silent = {member: view for member, view in views.items() if view is not None}
     if not views or len(silent) < len(views):
@@ -110,11 +114,13 @@ def objection(target: str, at_most: int) -> str:
         return f"{ANSWERING} has not told whether {who} reaches it"
     computes, now = in_service() | {target}, int(time.time())
     lost = computes.intersection(*silent.values())
-    if len(lost) > at_most:
+    doubtful = computes.intersection(set().union(*silent.values()))
+    are_too_many = len(lost) > at_most and not any(doubtful <= rack for rack in racks)
+    if are_too_many:
         attributes.update(MANY_LOST, str(now))
     if target not in lost:
         return f"it still answers {', '.join(sorted(each for each in silent if target not in silent[each]))}"
-    if len(lost) > at_most:
+    if are_too_many:
         return (f"{len(lost)} computes are lost at once, and fence_at_most is {at_most}: that is taken for a "
                 "network fault")
     if abs(now - attributes.latest(MANY_LOST)[0]) < SETTLE_S:
@@ -131,7 +137,8 @@ def act(options: Mapping[str, str]) -> int:
     if action != "off":
         return 0 if action in ("metadata", "monitor", "on") else 1
     target = options["nodename"]
-    reason = objection(target, int(options["at_most"]))
+    racks = [set(rack.split(",")) for rack in options.get("racks", "").split()]
+    reason = objection(target, int(options["at_most"]), racks)
     attributes.update(attributes.REFUSED + target, f"{int(time.time())} {reason}".strip())
     if reason:
         print(f"{target} is not fenced, because {reason}", file=sys.stderr)
