@@ -256,6 +256,19 @@ class StorageReport:
 
 
 @dataclass(frozen=True, slots=True)
+class StandbyCopy:
+    """How far one part of the standby site's copy lags, shown by ``status``."""
+
+    part: str
+    """``disks`` or ``control-plane``."""
+    lag_s: float | None
+    """What the loss of the primary would cost now, at most. None if there is no copy, or it is unknown."""
+    max_lag_s: float
+    not_covered: Mapping[str, str] = field(default_factory=dict)
+    """What the standby lacks altogether, each with the reason."""
+
+
+@dataclass(frozen=True, slots=True)
 class StuckResource:
     """A tenant's resource that has been in a transitional state for too long."""
 
@@ -315,6 +328,10 @@ class Contribution:
     """For any layer's units, by unit: the ``Step.pause`` of its restart."""
     stuck: tuple[Callable[[Snapshot], tuple[StuckResource, ...]], ...] = ()
     """Each reads tenants' stuck resources from the probes."""
+    standby: tuple[Callable[[Snapshot], tuple[StandbyCopy, ...]], ...] = ()
+    """Each reads the state of the standby site's copy from the probes."""
+    idle_units: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    """Units of its packages that are no ``Service``, and must not start at boot."""
 
     def plus(self, *others: Contribution) -> Contribution:
         """With all that the others have, in their order. A node gets the files and packages of each."""

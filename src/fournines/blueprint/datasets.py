@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 
 ONE_LOAD = ("flock", "--wait", "600", "/run/lock/fournines-restore")
@@ -36,6 +36,8 @@ class Dataset:
     """Succeeds if the running service has no data, which may be on a disk that ``traces`` cannot see."""
     edit: Callable[[bytes], bytes] | None = None
     """Selects what to load from a small file."""
+    is_complete: Callable[[Iterable[bytes]], bool] | None = None
+    """Reads the file, if ``load`` would accept one that is cut short."""
     bulk: bool = False
     """It can be far larger than the rest, so the operator may leave it out."""
     active_passive: bool = False

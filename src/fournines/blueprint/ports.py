@@ -21,6 +21,7 @@ class Source(StrEnum):
     COMPUTES = "computes"
     STORAGE = "storage nodes"
     GATEWAYS = "gateways"
+    OTHER_SITE = "the other site's controllers"
     BACKEND_CLIENTS = "backend_clients"
     API_CLIENTS = "api_clients"
     METRICS_CLIENTS = "metrics_clients"

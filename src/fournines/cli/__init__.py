@@ -31,7 +31,17 @@ from fournines.cli import (
     secret_import,
     status,
 )
-from fournines.cli.operations import backup, ceph, maintenance, members, node, power_cut, repair, upgrade
+from fournines.cli.operations import (
+    backup,
+    ceph,
+    maintenance,
+    members,
+    node,
+    power_cut,
+    repair,
+    site,
+    upgrade,
+)
 from fournines.errors import ClusterFileError, FourninesError, Interrupted
 
 app = typer.Typer(
@@ -48,6 +58,7 @@ logs.add_to(app)
 app.add_typer(node.app, name="node")
 members.register()
 app.add_typer(ceph.app, name="ceph")
+app.add_typer(site.app, name="site")
 app.add_typer(lab.app, name="lab")
 lab_faults.add_to(lab.app)
 app.add_typer(drill.app, name="drill")

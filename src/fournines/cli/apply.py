@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import sys
 from pathlib import Path
-from typing import Annotated
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
@@ -23,9 +23,13 @@ from fournines.cli.options import (
     Yes,
     open_for_restarts,
 )
+from fournines.cli.sites import on_each_site
 from fournines.operations import inspecting
 from fournines.operations.connection import Via
-from fournines.operations.context import open_cluster
+from fournines.operations.context import Opened, open_cluster
+
+if TYPE_CHECKING:
+    from fournines.engine.plan import Plan
 
 rotating = typer.Typer(no_args_is_help=True, help="Rotate keys, passwords and certificates.")
 
@@ -57,19 +61,29 @@ def plan(
     Exit code 0: nothing to do; 2: there are changes; 1: an error or an unreachable node. An unreachable
     compute-only node is skipped, and gives 1 only if there are no other changes.
 
+    With two sites it shows both. `--out` and `--json` cover the primary, or with `FILE:standby` the standby.
+
     Examples: `fournines plan` · `fournines plan --details` ·
     `fournines plan cluster.yaml --via ssh --out plan.json`
     """
+    def show(site: Opened) -> int:
+        found = inspecting.plan(site, via=via, ssh_config=ssh_config, preflight=not no_preflight,
+                                on_notice=lambda note: print(f"note: {note}", file=sys.stderr))
+        return _show_plan(site, found, out, as_json=as_json, verbose=verbose, details=details)
+
     opened = open_cluster(file)
     opened.tell_warnings()
-    plan = inspecting.plan(opened, via=via, ssh_config=ssh_config, preflight=not no_preflight,
-                           on_notice=lambda note: print(f"note: {note}", file=sys.stderr))
+    return show(opened) if out or as_json else on_each_site(opened, show)
+
+
+def _show_plan(opened: Opened, plan: Plan, out: Path | None, *, as_json: bool, verbose: bool,
+               details: bool) -> int:
     for finding in plan.preflight:
         print(f"{finding.severity}: {finding.as_lines()}", file=sys.stderr)
     from fournines.engine import plan_file
 
     if out is not None:
-        plan_file.save(plan, opened.file.resolve(), out)
+        plan_file.save(plan, opened.site_path.resolve(), out)
     if as_json:
         print(json.dumps({**plan_file.as_data(plan),
                           "warnings": [finding.as_data() for finding in opened.warnings]}, indent=1))
@@ -98,6 +112,7 @@ def apply(
     A saved plan is refused if anything that it relied on has changed.
     After changes, the invariants get up to two minutes to hold.
     A compute-only node that is unreachable or fails is skipped, and the other nodes are finished.
+    With two sites it applies the primary and then the standby. `FILE:standby` names only that.
     It is refused while another run holds the cluster's lock, or if your secret store is outdated: see `pull`.
     It asks before a change that users will notice. Without a terminal, that needs `--yes` or a saved plan.
 
@@ -112,6 +127,10 @@ def apply(
     saved = plan_file.load(file) if file is not None and file.suffix == ".json" else None
     opened = open_for_restarts(saved.cluster_file if saved else file, work_timeout)
     opened.tell_warnings()
-    return bring_about(opened, via, ssh_config, as_json=as_json, saved=saved.plan if saved else None,
-                       verbose=verbose, preflight=not no_preflight, overview=True,
-                       ask=not yes and saved is None)
+
+    def run(site: Opened) -> int:
+        return bring_about(site, via, ssh_config, as_json=as_json, saved=saved.plan if saved else None,
+                           verbose=verbose, preflight=not no_preflight, overview=True,
+                           ask=not yes and saved is None)
+
+    return run(opened) if saved else on_each_site(opened, run)

@@ -17,6 +17,7 @@ import typer
 
 from fournines.bounded import read_limited
 from fournines.cli.options import ClusterOption, Json, JsonEvents, MaybeFile, Verbose
+from fournines.cluster.topology import SITES
 from fournines.errors import FourninesError, LabUnavailable
 from fournines.limits import TEXT_BYTES
 from fournines.operations.checking import refuse_unsafe
@@ -106,7 +107,8 @@ def up(file: MaybeFile = None,
     lists them. A file that has a lab's settings is taken as it is.
 
     A running lab follows the file: a new node gets a machine, and one with other addresses is rebooted with
-    them. The machine of a node that has left the file stays until `fournines node remove`.
+    them. The machine of a node that has left the file stays until `fournines node remove`. A second site gets
+    a lab of its own, with a route to the first. Name its nodes with `--cluster FILE:second`.
 
     Examples: `fournines lab up examples/three-controllers.yaml` · `fournines lab up --machines-only`
     """
@@ -115,17 +117,21 @@ def up(file: MaybeFile = None,
     opened = open_cluster(file)
     if not machines_only:
         refuse_unsafe(opened)
-    opened = for_lab(opened, _show_note, keep_settings=keep_settings, own_kernel=own_kernel)
-    state = Lab(opened.cluster, progress=_show_progress).up(opened.hardware(), own_kernel=own_kernel,
-                                                            bare=bare)
-    leave_notes(opened)
-    if machines_only:
-        if as_json:
+    sites = [opened.at_site(name, primary=name) for name in SITES] if opened.cluster.sites else [opened]
+    for site in sites:
+        built = for_lab(site, _show_note, keep_settings=keep_settings, own_kernel=own_kernel)
+        state = Lab(built.cluster, progress=_show_progress).up(built.hardware(), own_kernel=own_kernel,
+                                                               bare=bare)
+        leave_notes(built)
+        if machines_only and as_json:
             print(json.dumps(state.as_data(), indent=1))
+    if machines_only:
         return 0
+    from fournines.cli.sites import on_each_site
     from fournines.cli.work import bring_about
 
-    return bring_about(opened, Via.LAB, None, as_json=as_json, verbose=verbose)
+    return on_each_site(opened, lambda site: bring_about(site, Via.LAB, None, as_json=as_json,
+                                                         verbose=verbose))
 
 
 @app.command()
@@ -225,7 +231,7 @@ def run_client(command: Command, cluster: ClusterOption = None) -> int:
 
     opened = open_cluster(cluster)
     credentials: dict[str, str] = {}
-    if InLab(opened.cluster.name).is_up and has_keystone(opened):
+    if InLab(opened.cluster.site_name).is_up and has_keystone(opened):
         try:
             credentials = admin_environment(opened)
         except FourninesError as problem:
@@ -274,7 +280,7 @@ def tempest(
         raise typer.BadParameter("it cannot be combined with --regex or --all" if tests else
                                  f"{test_list} names no test", param_hint="--list")
     opened = open_cluster(file)
-    opened = opened.with_settings(InLab(opened.cluster.name).substitute)
+    opened = opened.with_settings(InLab(opened.cluster.site_name).substitute)
     directory = opened.state / "tempest" / time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
     results = run_tempest(opened.cluster, admin_environment(opened), directory,
                           Options(regex, not everything, concurrency, image, user, ram_mb, tests),

@@ -19,6 +19,7 @@ from typing import Any, cast
 from pydantic import ValidationError
 
 from fournines.bounded import read_limited
+from fournines.cluster import second_site
 from fournines.cluster.config.combinations import combination_errors
 from fournines.cluster.config.names import structure_errors
 from fournines.cluster.config.policies import read_policies
@@ -50,7 +51,20 @@ from fournines.cluster.spelling import respelled, unwritable_settings
 from fournines.cluster.timers.derive import BY_NAME, derive
 from fournines.cluster.timers.overrides import ALIASES, read_overrides
 from fournines.cluster.tls.settings import CertificateFiles, Stage, Tls
-from fournines.cluster.topology import ROLES, Cluster, DrillRules, Network, Node, Reach, Recovery, Vip, Wheels
+from fournines.cluster.topology import (
+    FIRST,
+    ROLES,
+    SECOND,
+    Cluster,
+    DrillRules,
+    Network,
+    Node,
+    Reach,
+    Recovery,
+    Sites,
+    Vip,
+    Wheels,
+)
 from fournines.cluster.wheels import wheel_errors, with_files_in
 from fournines.cluster.wording import problems_of
 from fournines.distros import platform_of
@@ -62,21 +76,40 @@ from fournines.limits import YAML_BYTES
 def load(path: FilePath, specs: Mapping[str, type],
          edition_of: Callable[[str], int] = lambda name: EDITION) -> Cluster:
     """Load the cluster file. ``specs`` maps each layer name to the frozen dataclass of its settings.
-    ``edition_of`` gives the edition of the defaults for the cluster of a name.
+    ``edition_of`` gives the edition of the defaults for the cluster of a name. Of two sites, it
+    returns the primary.
 
     Raises ``ClusterFileError`` with every problem, in file order. Usage rules and timers are checked only if
     everything else is valid."""
     document = read_document(_content(path))
     if document.problems and document.data is None:
         raise _refusal(path, document, document.problems)
-    data, choices = _completed(document.data, specs,
-                               cache(lambda: edition_of(str(at(document.data, "cluster")))))
+    edition = cache(lambda: edition_of(str(at(document.data, "cluster"))))
+    first = _site(path, document, specs, edition, FIRST)
+    if (section := first.settings.second_site) is None:
+        return first.cluster
+    second = _site(path, document, specs, edition, SECOND)
+    sites = Sites(FIRST, section.primary, section.max_lag, {FIRST: first.cluster, SECOND: second.cluster})
+    if problems := list(second_site.errors(sites)):
+        raise _refusal(path, document, problems)
+    return sites.cluster_of(sites.primary)
+
+
+def _site(path: FilePath, document: Document, specs: Mapping[str, type], edition: Callable[[], int],
+          site: str) -> Version:
+    def refusal(problems: Iterable[Problem]) -> ClusterFileError:
+        if site == SECOND:
+            problems = [second_site.relocated(document.data, each) for each in problems]
+        return _refusal(path, document, problems)
+
+    written = document.data if site == FIRST else second_site.data_of(document.data)
+    data, choices = _completed(written, specs, edition)
     model, wrong_values = _validated(data, specs)
     if wrong_values:   # only then, because building the schema is slow
         data = respelled(data, schema(specs))
         model, wrong_values = _validated(data, specs)
     if of_groups := [*(each for each in wrong_values if each.path[:1] == ("groups",)), *group_errors(data)]:
-        raise _refusal(path, document, [*document.problems, *of_groups])   # each member would repeat them
+        raise refusal([*document.problems, *of_groups])   # each member would repeat them
     reported = {problem.path for problem in wrong_values}
     wrong_values += [problem for problem in unwritable_settings(data) if problem.path not in reported]
     draft = draft_of(data, _sound_layers(data, specs, wrong_values))
@@ -84,36 +117,41 @@ def load(path: FilePath, specs: Mapping[str, type],
                 *_without_echoes(document, [*wrong_values, *draft.problems, *broken_rules(draft),
                                             *_wrong_overrides(data)])]
     if problems or model is None:
-        raise _refusal(path, document, problems)
+        raise refusal(problems)
     cluster = _cluster(model, draft, choices)
     cluster = replace(cluster, wheels=with_files_in(path.parent, cluster.wheels),
                       layers=_with_images_in(path.parent, cluster.layers))
     if refused := [*usage_errors(cluster), *tls_errors(cluster)] or _wrong_certificates(cluster, path):
-        raise _refusal(path, document, refused)
+        raise refusal(refused)
     policies, unread = read_policies(cluster, model.policies, path.parent)
     if refused := [*interface_errors(cluster), *config_errors(cluster), *wheel_errors(cluster), *unread]:
-        raise _refusal(path, document, refused)
+        raise refusal(refused)
     if refused := [*structure_errors(cluster), *combination_errors(cluster)]:
-        raise _refusal(path, document, refused)
+        raise refusal(refused)
     cluster = replace(cluster, policies=policies)
     try:
         derive(cluster)
     except ClusterFileError as impossible:
-        raise _refusal(path, document, map(_timer_problem, impossible.findings)) from None
-    return cluster
+        raise refusal(map(_timer_problem, impossible.findings)) from None
+    return Version(model, cluster)
 
 
 @dataclass(frozen=True, slots=True)
 class Version:
-    """A cluster file as far as its own text tells: ``cluster`` has no policies."""
+    """One site of a cluster file. From ``version_of``, ``cluster`` has no policies and no ``sites``."""
 
     settings: ClusterFile
     cluster: Cluster
 
 
-def version_of(content: bytes, specs: Mapping[str, type], edition: int = EDITION) -> Version | None:
-    """Read a file that was valid when it was applied. None if this version of Fournines cannot."""
-    data, choices = _completed(read_document(content).data, specs, lambda: edition)
+def version_of(content: bytes, specs: Mapping[str, type], edition: int = EDITION, *,
+               second: bool = False) -> Version | None:
+    """Read a file that was valid when it was applied, or its ``second`` site. None if this version of
+    Fournines cannot."""
+    written = read_document(content).data
+    if second and at(written, second_site.KEY) is None:
+        return None
+    data, choices = _completed(second_site.data_of(written) if second else written, specs, lambda: edition)
     if (model := _validated(data, specs)[0]) is None:
         data = respelled(data, schema(specs))
         model = _validated(data, specs)[0]

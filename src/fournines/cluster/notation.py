@@ -185,6 +185,14 @@ def parse_recovery_target(value: object) -> float:
     return seconds
 
 
+def parse_max_lag(value: object) -> float:
+    """``max_lag`` in seconds."""
+    seconds = parse_duration(value)
+    if not 30 <= seconds <= 86400:
+        raise Wrong(f"is {value}", "write 30s to 24h")
+    return seconds
+
+
 def parse_mean_time(value: object) -> float:
     """A mean time to failure or to repair, in seconds. It may also be in days or years."""
     text = _spelled_unit(value) if isinstance(value, str) else ""

@@ -56,6 +56,7 @@ DomainValue = Annotated[str, PlainValidator(notation.parse_domain_value),
                         _written(notation.DOMAIN_VALUE_PATTERN)]
 RecoveryTarget = Annotated[float, PlainValidator(notation.parse_recovery_target),
                            _written(notation.DURATION_PATTERN)]
+MaxLag = Annotated[float, PlainValidator(notation.parse_max_lag), _written(notation.DURATION_PATTERN)]
 MeanTime = Annotated[float, PlainValidator(notation.parse_mean_time), _written(notation.MEAN_TIME_PATTERN)]
 LoginHost = Annotated[str, PlainValidator(notation.parse_login_host), _written(notation.HOST_PATTERN)]
 Fqdn = Annotated[str, PlainValidator(notation.parse_fqdn), _written(notation.FQDN_PATTERN)]
@@ -360,6 +361,24 @@ class Layers(Section):
         return self
 
 
+class SecondSiteSection(Section):
+    """A second site, which keeps a copy of the cloud and can take over. It has the rest of the file in common
+    with the first."""
+
+    primary: Literal["first", "second"] = Field(
+        description="The site that serves. Write first. Only fournines site changes it.")
+    max_lag: MaxLag = Field(
+        default=300.0, json_schema_extra={"default": "5m"}, examples=["1m"],
+        description="How far the standby's copy may lag, from 30s to 24h. One is made twice in that time.")
+    networks: dict[str, Any] = Field(description="Its networks, with the names of the first site's.")
+    vips: dict[str, Any] = Field(description="Its VIPs, with the names of the first site's.")
+    nodes: tuple[Any, ...] = Field(description="Its machines, with other names than the first site's.")
+    layers: dict[str, dict[str, Any]] = Field(
+        default={}, examples=[{"ceph": {"devices": ["/dev/sdc"]}}],
+        description="The layers' settings that differ there. null leaves one out.")
+    drills: dict[str, Any] | None = Field(default=None, description="What replaces drills there.")
+
+
 class ClusterFile(Section):
     """One file describes the cluster and its recovery target."""
 
@@ -409,6 +428,7 @@ class ClusterFile(Section):
                     "error names the entry.")
     audit: Harmless[AuditSection | None] = None
     availability: Harmless[AvailabilitySection | None] = None
+    second_site: Annotated[SecondSiteSection | None, keys.SECOND_SITE] = None
 
 
 def defaults_of(specs: Mapping[str, type]) -> tuple[Default, ...]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from ipaddress import IPv4Address, IPv4Network
 from typing import Any, TypeVar
@@ -19,6 +19,8 @@ LayerSpec = TypeVar("LayerSpec")
 
 CONTROLLER, COMPUTE, STORAGE, GATEWAY = ROLES = ("controller", "compute", "storage", "gateway")
 INTERNAL, PUBLIC = "internal", "public"   # the VIP names that have a meaning
+FIRST, SECOND = SITES = ("first", "second")
+STANDBY_LAYERS = ("firewall", "host", "ceph")
 
 
 @dataclass(frozen=True, slots=True)
@@ -176,6 +178,30 @@ class Wheels:
     pins: tuple[Wheel, ...] = ()
 
 
+@dataclass(frozen=True, slots=True)
+class Sites:
+    """The two sites of a cloud, as one of them sees them."""
+
+    own: str
+    primary: str
+    max_lag_s: float
+    clusters: Mapping[str, Cluster] = field(repr=False)
+    """Each site as it runs while it is the primary, without ``sites``."""
+
+    @property
+    def other(self) -> str:
+        """The name of the other site."""
+        return SECOND if self.own == FIRST else FIRST
+
+    def cluster_of(self, name: str) -> Cluster:
+        """A site in its present role. The standby has only the layers that keep its Ceph running."""
+        cluster = replace(self.clusters[name], sites=replace(self, own=name))
+        if name == self.primary:
+            return cluster
+        return replace(cluster, layers={layer: settings for layer, settings in cluster.layers.items()
+                                        if layer in STANDBY_LAYERS})
+
+
 @dataclass(frozen=True)   # no slots: cached_property needs a __dict__
 class Cluster:
     """A validated cluster file."""
@@ -209,6 +235,23 @@ class Cluster:
     accepted_risks: tuple[str, ...] = ()
     choices: Choices = field(default=Choices(), compare=False)
     """What the file turns off, and what it leaves to the defaults."""
+    sites: Sites | None = None
+    """None unless the file has a second site."""
+
+    @property
+    def is_standby(self) -> bool:
+        """Whether this site only keeps a copy of the other."""
+        return self.sites is not None and self.sites.own != self.sites.primary
+
+    @property
+    def is_second_site(self) -> bool:
+        """Whatever its role."""
+        return self.sites is not None and self.sites.own == SECOND
+
+    @property
+    def site_name(self) -> str:
+        """A name that differs between the sites of one cloud."""
+        return f"{self.name}-{SECOND}" if self.is_second_site else self.name
 
     @cached_property
     def platform(self) -> Platform:

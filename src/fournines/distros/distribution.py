@@ -75,6 +75,7 @@ class Packages:
     ceph_client: Names = ("ceph-common", "python3-rados", "python3-rbd")
     ceph_monitor: Names = ("ceph-base", "ceph-mgr", "ceph-mon")   # ceph-base creates their directories
     ceph_osd: Names = ("ceph-osd",)
+    ceph_mirror: Names = ("rbd-mirror",)
     etcd: Names = ("etcd-client", "etcd-server")
     etcd_client: Names = ("etcd-client",)
     ovn_central: Names = ("ovn-central",)

@@ -6,7 +6,7 @@ not in the cluster file. They raise ValueError.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import TypeVar
 
@@ -17,6 +17,7 @@ from fournines.blueprint.contribution import (
     Members,
     SelfTest,
     Singleton,
+    StandbyCopy,
     StorageReport,
     StuckResource,
 )
@@ -27,9 +28,9 @@ from fournines.blueprint.running_config import with_final_checksums
 from fournines.blueprint.snapshot import Probe, Snapshot
 from fournines.blueprint.steps import Service, Step
 from fournines.cluster.timers import Timers
-from fournines.cluster.topology import COMPUTE, Cluster
+from fournines.cluster.topology import COMPUTE, STANDBY_LAYERS, Cluster
 from fournines.distros import Distro
-from fournines.engine import os_release
+from fournines.engine import os_release, sites
 from fournines.engine.configuration.trials import trials
 from fournines.engine.configuration.watched import watched
 from fournines.engine.environment import contributions, install
@@ -68,6 +69,7 @@ class Blueprint:
     """The compute-only nodes. They are changed in batches, and skipped if they are down or fail."""
     storage: tuple[Callable[[Snapshot], StorageReport | None], ...] = ()
     stuck: tuple[Callable[[Snapshot], tuple[StuckResource, ...]], ...] = ()
+    standby: tuple[Callable[[Snapshot], tuple[StandbyCopy, ...]], ...] = ()
     unit_steps: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     """By a service's unit: the names of the steps that configure, start and restart it."""
 
@@ -120,6 +122,11 @@ def exchange(cluster: Cluster, timers: Timers, layers: Sequence[Layer]) -> Excha
         before_pacemaker=tuple(name for answer in answers for name in answer.before_pacemaker),
         rbd_clients=tuple(item for answer in answers for item in answer.rbd_clients),
         metrics_endpoints=tuple(item for answer in answers for item in answer.metrics_endpoints))
+    of_sites = {name: exchange(each, timers, layers)
+                for name, each in (cluster.sites.clusters.items() if cluster.sites else ())}
+    if cluster.sites is not None and cluster.is_standby:   # it needs the primary's pools
+        clients = (replace(each, nodes=()) for each in of_sites[cluster.sites.primary].rbd_clients)
+        merged = replace(merged, rbd_clients=(*merged.rbd_clients, *clients))
     more = [need for layer in chosen(cluster, layers) if layer.secrets
             for need in layer.secrets(cluster, merged)]
     ports = [port for layer in chosen(cluster, layers) if layer.ports
@@ -127,6 +134,10 @@ def exchange(cluster: Cluster, timers: Timers, layers: Sequence[Layer]) -> Excha
     datasets = [dataset for layer in chosen(cluster, layers) if layer.datasets
                 for dataset in layer.datasets(cluster, merged)]
     secrets = dict.fromkeys((*merged.secrets, *more, *config.secrets(cluster)))
+    # One store serves both sites, so that either's backups and rotations cover the other's secrets.
+    named = {need.name for need in secrets}
+    secrets |= dict.fromkeys(need for each in of_sites.values() for need in each.secrets
+                             if need.name not in named)
     return replace(merged, secrets=tuple(secrets), ports=tuple(ports), datasets=tuple(datasets))
 
 
@@ -134,10 +145,9 @@ def compile(cluster: Cluster, timers: Timers, secrets: Mapping[str, str],
             layers: Sequence[Layer], joining: frozenset[str] = frozenset()) -> Blueprint:
     """Phase two: merge the layers' contributions and order their steps."""
     site = Site(cluster, timers, secrets, exchange(cluster, timers, layers), joining)
-    parts = {}
-    for layer in chosen(cluster, layers):
-        configured = config.configured(site, contributions.for_release(site, layer.contribute(site)))
-        parts[layer.name] = with_final_checksums(tls.with_trust_files(site, configured))
+    parts = _parts(site, chosen(cluster, layers))
+    if cluster.sites is not None:
+        parts["host"] = parts["host"].plus(_of_two_sites(site, parts, layers))
     environment = install.steps(site, parts.values())
     nodes = tuple(node.name for node in cluster.nodes)
     handovers = {unit: steps for part in parts.values() for unit, steps in part.handovers.items()}
@@ -164,12 +174,31 @@ def compile(cluster: Cluster, timers: Timers, secrets: Mapping[str, str],
         singletons=tuple(item for part in parts.values() for item in part.singletons),
         members=tuple(item for part in parts.values() for item in part.members),
         storage=tuple(item for part in parts.values() for item in part.storage),
+        standby=tuple(item for part in parts.values() for item in part.standby),
         stuck=tuple(item for part in parts.values() for item in part.stuck),
         self_tests=tuple(item for part in parts.values() for item in part.self_tests))
     probes = (*_own_probes(blueprint, parts, install.marks(site, parts.values())),
               *(probe for part in parts.values() for probe in part.probes))
     refuse_twice("probe", (probe.name for probe in probes))
     return replace(blueprint, probes=probes)
+
+
+def _parts(site: Site, layers: Iterable[Layer]) -> dict[str, Contribution]:
+    parts = {}
+    for layer in layers:
+        configured = config.configured(site, contributions.for_release(site, layer.contribute(site)))
+        parts[layer.name] = with_final_checksums(tls.with_trust_files(site, configured))
+    return parts
+
+
+def _of_two_sites(site: Site, parts: Mapping[str, Contribution], layers: Sequence[Layer]) -> Contribution:
+    assert site.cluster.sites is not None
+    if not site.cluster.is_standby:
+        return sites.gate(site, parts, layers)
+    promoted = site.cluster.sites.clusters[site.cluster.sites.own]
+    later = [layer for layer in chosen(promoted, layers) if layer.name not in STANDBY_LAYERS]
+    return sites.installed_only(_parts(
+        Site(promoted, site.timers, site.secrets, exchange(promoted, site.timers, layers)), later))
 
 
 def _unit_steps(parts: Mapping[str, Contribution],

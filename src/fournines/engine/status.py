@@ -9,7 +9,14 @@ from enum import StrEnum
 
 from fournines.blueprint import out_for_repair
 from fournines.blueprint.capacity import Capacity
-from fournines.blueprint.contribution import Members, SelfTest, Singleton, StorageReport, StuckResource
+from fournines.blueprint.contribution import (
+    Members,
+    SelfTest,
+    Singleton,
+    StandbyCopy,
+    StorageReport,
+    StuckResource,
+)
 from fournines.blueprint.drained import drained_nodes
 from fournines.blueprint.out_for_repair import DownServer
 from fournines.blueprint.predicate import holders
@@ -130,6 +137,8 @@ class Status:
     """The computes that were evacuated, and have not been resumed."""
     down_servers: tuple[DownServer, ...] | None = ()
     """The servers that are down with their compute. None if a compute is missing and no database answers."""
+    standby: tuple[StandbyCopy, ...] = ()
+    """The copy at the standby site, if this is the primary of two."""
 
     @property
     def state(self) -> State:
@@ -172,6 +181,7 @@ def status(cluster: Cluster, blueprint: Blueprint, snapshot: Snapshot) -> Status
                   _services(checked), _unmet(checked, required=True), _unmet(checked, required=False),
                   tuple(filter(None, (read(snapshot) for read in blueprint.storage))),
                   stuck=tuple(resource for read in blueprint.stuck for resource in read(snapshot)),
+                  standby=tuple(copy for read in blueprint.standby for copy in read(snapshot)),
                   out_for_repair=tuple(out_for_repair.newest(snapshot).computes))
 
 

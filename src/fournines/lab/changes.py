@@ -38,7 +38,7 @@ def with_addresses_of(cluster: Cluster, layout: Layout, node: Node) -> Layout:
 def check_followed(cluster: Cluster, layout: Layout) -> None:
     """Raises ``LabError`` unless every node has a machine with its addresses."""
     if new := added(cluster, layout):
-        raise LabError(f"lab {cluster.name} has no machine for {_names(new)} yet",
+        raise LabError(f"lab {cluster.site_name} has no machine for {_names(new)} yet",
                        hint="fournines apply creates it, and so does fournines lab up --machines-only")
     if moved := readdressed(cluster, layout):
         raise LabError(f"the lab machine of {_names(moved)} has other addresses than the file",
@@ -51,8 +51,8 @@ def check_followable(cluster: Cluster, layout: Layout, nodes: Sequence[Node],
     """Raises ``LabError`` if the networks have changed, or if another running machine has an address that one
     of these nodes is to get."""
     if layout.networks != segments(cluster) or Fabric(cluster, layout.cabled).changed_networks():
-        raise LabError(f"lab {cluster.name} was created for other networks than the file has now, or with "
-                       "another highest free address, which its clients use",
+        raise LabError(f"lab {cluster.site_name} was created for other networks than the file has now, or "
+                       "with another highest free address, which its clients use",
                        hint=_REBUILD)
     desired = {address: node.name for node in nodes for address in _addresses(node).values()}
     for name, made in layout.machines.items():
@@ -65,14 +65,14 @@ def check_followable(cluster: Cluster, layout: Layout, nodes: Sequence[Node],
 def check_sufficient(cluster: Cluster, layout: Layout, desired: Mapping[str, Made], *, bare: bool) -> None:
     """An existing lab may have more than is needed, but not less."""
     if bare and not layout.bare:
-        raise LabError(f"lab {cluster.name} was created without --bare, so its packages are installed",
+        raise LabError(f"lab {cluster.site_name} was created without --bare, so its packages are installed",
                        hint=_REBUILD)
     there = layout.machines
     lacking = [name for name, made in desired.items() if name in there
                and ((made.driver is not Driver.NSPAWN and there[name].driver is Driver.NSPAWN)
                     or set(made.disks) - set(there[name].disks))]
     if lacking:
-        raise LabError(f"lab {cluster.name} lacks the kernels or disks that are now needed on "
+        raise LabError(f"lab {cluster.site_name} lacks the kernels or disks that are now needed on "
                        f"{', '.join(lacking)}", hint=_REBUILD)
     if rewired := [name for name, made in desired.items() if name in there
                    and there[name].driver is Driver.QEMU and there[name].interfaces != made.interfaces]:
@@ -83,7 +83,7 @@ def check_sufficient(cluster: Cluster, layout: Layout, desired: Mapping[str, Mad
 def check_bootable(cluster: Cluster, desired: Mapping[str, Made], image: Path) -> None:
     """Only a lab that began with a virtual machine has an image with a kernel."""
     if any(made.driver is Driver.QEMU for made in desired.values()) and not program_in(image).root.exists():
-        raise LabError(f"lab {cluster.name} was created without virtual machines, and now needs one",
+        raise LabError(f"lab {cluster.site_name} was created without virtual machines, and now needs one",
                        hint=_REBUILD)
 
 

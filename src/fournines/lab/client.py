@@ -39,11 +39,11 @@ def client_hosts(cluster: Cluster) -> str:
 
 def write_client_hosts(cluster: Cluster, paths: Paths) -> Path:
     """Bring the lab's hosts file for clients up to date. Raises ``LabError`` if the lab is not up."""
-    lab = paths.lab(cluster.name)
+    lab = paths.lab(cluster.site_name)
     if os.geteuid() != 0:
         raise LabError("entering a lab's network needs root", hint="run it again with sudo")
     if not (lab.state.exists() and Fabric(cluster).exists):
-        raise LabError(f"lab {cluster.name} is not up", hint="fournines lab up CLUSTER_FILE")
+        raise LabError(f"lab {cluster.site_name} is not up", hint="fournines lab up CLUSTER_FILE")
     text = client_hosts(cluster)
     with contextlib.suppress(FileNotFoundError):
         if lab.hosts.read_text() == text:

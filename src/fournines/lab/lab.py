@@ -31,6 +31,7 @@ from fournines.lab.image.bare import bare_recipe
 from fournines.lab.image.recipe import on_demand_packages, recipe_for, virtual_recipe
 from fournines.lab.install import install
 from fournines.lab.layout import Driver, Layout, Made, machines_of, read_layout, write_layout
+from fournines.lab.network import between_sites
 from fournines.lab.network.bridges import Fabric, client_address, segments
 from fournines.lab.paths import Paths
 from fournines.lab.process import run
@@ -85,12 +86,12 @@ class Lab:
                  progress: Progress = silently) -> None:
         self._cluster = cluster
         self._roots = paths or Paths()
-        self._paths = self._roots.lab(cluster.name)
+        self._paths = self._roots.lab(cluster.site_name)
         self._progress = progress
 
     @property
     def name(self) -> str:
-        return self._cluster.name
+        return self._cluster.site_name
 
     @property
     def fabric(self) -> Fabric:
@@ -391,6 +392,17 @@ class Lab:
                 machine.power_on()
                 machine.wait_up(end - time.monotonic())
             self._progress(Event(machine.name, "is up"))
+        if self._cluster.sites:
+            self._route_to_other_site(machines, timeout_s)
+
+    def _route_to_other_site(self, machines: Sequence[Machine], timeout_s: float) -> None:
+        """Also on running machines, because a lab may get its second site later."""
+        between_sites.join(self._cluster)
+        install_and_run = ["sh", "-c", 'cat >"$0" && chmod 755 "$0" && "$0"', between_sites.ROUTES_FILE]
+        by_name = {node.name: node for node in self._cluster.nodes}
+        for machine in machines:
+            run(machine.enter_argv(install_and_run), timeout_s=timeout_s,
+                stdin=between_sites.routes_script(self._cluster, by_name[machine.name]))
 
     def _layout(self) -> Layout:
         """The lab's machines, which may differ from the file's nodes."""

@@ -50,7 +50,9 @@ def substituted(cluster: Cluster, *, has_uml: bool = False) -> tuple[Cluster, tu
     elif firewall and (said or is_implied) and (client := _excluded_client(cluster, firewall)):
         layers["firewall"] = replace(firewall, backend_clients=(*firewall.backend_clients, client))
         said.append(f"a firewall that admits the drills' clients at {client}")
-    return replace(cluster, layers=layers), tuple(said)
+    sites = cluster.sites and replace(cluster.sites, clusters={
+        name: substituted(each, has_uml=has_uml)[0] for name, each in cluster.sites.clusters.items()})
+    return replace(cluster, layers=layers, sites=sites), tuple(said)
 
 
 def _hardware(cluster: Cluster) -> Iterator[tuple[str, object, str]]:

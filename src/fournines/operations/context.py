@@ -13,7 +13,8 @@ from typing import TYPE_CHECKING, TypeAlias
 
 from fournines.cluster import rotation
 from fournines.cluster.defaults import EDITION
-from fournines.cluster.topology import ROLES, Cluster
+from fournines.cluster.topology import ROLES, SITES, Cluster
+from fournines.errors import FourninesError
 from fournines.findings import Finding, Severity
 from fournines.operations.connection import Location, Via
 from fournines.operations.location import choice
@@ -55,6 +56,8 @@ class Opened:
     """The nodes may run another release than the file names."""
     repairing: bool = field(default=False, kw_only=True)
     """The same, but only during an unfinished upgrade: a lost node is being replaced or removed."""
+    changes_role: bool = field(default=False, kw_only=True)
+    """The site is becoming the primary or the standby, so its nodes may record the other role."""
     work_timeout_s: float | None = field(default=None, kw_only=True)
     """How long tenants' jobs may delay the stop of a daemon. By default, no job is broken."""
     substitute: Callable[[Cluster], Cluster] | None = field(default=None, kw_only=True)
@@ -62,7 +65,23 @@ class Opened:
 
     def locate(self, via: Via = Via.AUTO, ssh_config: Path | None = None) -> Location:
         """Where the nodes are. Raises ``FourninesError`` if ``via`` demands a lab and none is running."""
-        return choice.choose(self.cluster.name, self.file, via, ssh_config)
+        return choice.choose(self.cluster, self.file, via, ssh_config)
+
+    def at_site(self, name: str, primary: str = "") -> Opened:
+        """The site ``first``, ``second``, ``primary`` or ``standby``. ``primary`` replaces the file's. Raises
+        ``FourninesError`` if the file has one site."""
+        from fournines.cluster.timers import derive
+
+        if (sites := self.cluster.sites) is None:
+            raise FourninesError(f"{self.file} has no second site", hint="describe one under second_site")
+        sites = replace(sites, own=primary or sites.primary, primary=primary or sites.primary)
+        cluster = sites.cluster_of({"primary": sites.own, "standby": sites.other}.get(name, name))
+        return replace(self, cluster=cluster, timers=derive(cluster))
+
+    @property
+    def site_path(self) -> Path:
+        """What opens this site again. The file's own path opens the primary."""
+        return Path(f"{self.file}:standby") if self.cluster.is_standby else self.file
 
     def with_settings(self, substitute: Callable[[Cluster], Cluster] | None) -> Opened:
         """The cluster as nodes with this ``Location.substitute`` run it."""
@@ -200,7 +219,8 @@ def state_of(file: Path, cluster: str) -> Path:
 def load(file: str | os.PathLike[str]) -> Opened:
     """Read and validate a cluster file. Raises ``ClusterFileError``, which has every problem in it.
 
-    An unsafe file opens, because a deployed cluster may have it. ``plan`` and ``apply`` refuse it."""
+    An unsafe file opens, because a deployed cluster may have it. ``plan`` and ``apply`` refuse it. Of
+    two sites, it opens the primary, unless the path ends in ``:standby``, ``:first`` or ``:second``."""
     return open_cluster(Path(file))
 
 
@@ -212,6 +232,9 @@ def open_cluster(file: Path | None, edition: int | None = None) -> Opened:
     from fournines.layers import SPECS
 
     path = file or choice.default_file()
+    whole, _, site = str(path).rpartition(":")
+    if whole and site in (*SITES, "primary", "standby") and not os.path.exists(path):
+        return open_cluster(Path(whole), edition).at_site(site)
     cluster = load_file(path, SPECS, lambda name: _edition(path, name) if edition is None else edition)
     return Opened(path, cluster, derive(cluster))
 

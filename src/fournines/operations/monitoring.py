@@ -37,7 +37,7 @@ def polls(opened: Opened, interval_s: float, *, via: Via = Via.AUTO,
 def _poll(first: Opened, via: Via, ssh_config: Path | None) -> Poll:
     began_s = time.monotonic()
     try:
-        opened = load(first.file)
+        opened = load(first.site_path)
         if opened.cluster.name != first.cluster.name:
             raise FourninesError(f"{first.file} now describes the cluster {opened.cluster.name}, not "
                                  f"{first.cluster.name}", hint="restart this command to follow it")

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from fournines.cli.operations.rehearse import rehearse
 from fournines.cli.options import DryRun, JsonOperation, MaybeFile, SshConfig, Verbose, ViaOption, Yes
 from fournines.errors import FourninesError
 from fournines.operations.connection import Via
@@ -23,6 +24,7 @@ def add_to(app: typer.Typer) -> None:
     app.command()(backup)
     app.command()(fetch_backup)
     app.command()(restore)
+    app.command()(rehearse)
 
 
 def backup(

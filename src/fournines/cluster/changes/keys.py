@@ -137,3 +137,8 @@ CERTIFICATE = disruptive("clients must trust the other CA", "then run fournines 
                          Case("from or to generated", lambda edit: None in (edit.before, edit.after)))
 PLAIN_TEXT = disruptive("clients without TLS are refused",
                         case=Case("to refuse", lambda edit: edit.after == "refuse"))
+SECOND_SITE = (impossible("the first site has only a copy", "run fournines site switch first",
+                          Case("removing it while it is the primary",
+                               lambda edit: edit.after is None and edit.before.primary == "second")),
+               disruptive("nothing is copied any more", "wipe its nodes, so that it is never promoted",
+                          REMOVED))

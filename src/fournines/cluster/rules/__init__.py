@@ -7,16 +7,17 @@ if the failure of one rack or switch would take the cluster down.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
-from dataclasses import fields, is_dataclass
+from dataclasses import fields, is_dataclass, replace
 
+from fournines.cluster import second_site
 from fournines.cluster.document import Problem
 from fournines.cluster.draft import Draft, called
 from fournines.cluster.rules import addresses, membership, platform, roles
 from fournines.cluster.rules.failure_domains import single_points_of_failure
 from fournines.cluster.rules.usage import usage_warnings
-from fournines.cluster.topology import Cluster
+from fournines.cluster.topology import SITES, Cluster
 from fournines.cluster.wording import proposal
-from fournines.findings import Finding
+from fournines.findings import Finding, Severity
 
 QUORUM_LAYERS = ("database", "messaging")
 MOST_CONTROLLERS = 9   # HAProxy's partition check lists every possible majority
@@ -106,4 +107,11 @@ def broken_rules(draft: Draft) -> Iterator[Problem]:
 
 def advice(cluster: Cluster) -> tuple[Finding, ...]:
     """Warnings about a valid cluster: single points of failure, and settings without effect."""
-    return (*single_points_of_failure(cluster), *usage_warnings(cluster))
+    if cluster.sites is None:
+        return (*single_points_of_failure(cluster), *usage_warnings(cluster))
+    first, second = (advice(cluster.sites.clusters[name]) for name in SITES)
+    return (*first, *(replace(each, summary=f"at the second site, {each.summary}", where=second_site.KEY)
+                      for each in second if each not in first),
+            *(Finding(Severity.WARNING, f"the standby gets no copy of {what}",
+                      "keep those data in Ceph's RBD, or copy them yourself", where=second_site.KEY)
+              for what in second_site.never_copied(cluster.sites.clusters[cluster.sites.primary])))

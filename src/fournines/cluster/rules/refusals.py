@@ -49,7 +49,8 @@ RULES: tuple[Callable[[Cluster], Iterable[Problem]], ...] = (
 
 
 def refusals(cluster: Cluster) -> tuple[Finding, ...]:
-    """The errors of all rules, each at the name of its setting."""
-    problems = dict.fromkeys(problem for rule in RULES for problem in rule(cluster))
+    """The errors of all rules, each at the name of its setting. A standby must be fit to take over."""
+    sites = cluster.sites.clusters.values() if cluster.sites else (cluster,)
+    problems = dict.fromkeys(problem for site in sites for rule in RULES for problem in rule(site))
     return tuple(Finding(Severity.ERROR, each.what, each.instead, where=setting_name(each.path))
                  for each in problems)

@@ -96,6 +96,7 @@ class Cache:
 @dataclass(frozen=True, slots=True)
 class Ceph:
     external: ExternalCeph | None = None
+    public_network: str = "management"
 
     def devices_of(self, node: str) -> tuple[str, ...]:
         """The devices of a storage node's OSDs."""

@@ -46,7 +46,9 @@ def derive(cluster: Cluster) -> Timers:
     """Every timer of the cluster, and the recovery times that follow.
 
     Raises ClusterFileError for invalid overrides, conflicting values, and a target that the components cannot
-    meet."""
+    meet. A standby has the timers that it needs as the primary."""
+    if cluster.sites is not None and cluster.is_standby:
+        return derive(cluster.sites.clusters[cluster.sites.own])
     overrides, findings = read_overrides(cluster.overrides, BY_NAME)
     target_s, controllers = cluster.recovery.recover_within_s, len(cluster.controllers)
     device_s = power_action_s(cluster)

@@ -35,7 +35,7 @@ def choose(cluster: Cluster, named: str, seed: int, instance_hosts: Collection[s
     possible = {rack: nodes for rack, nodes in spare_racks(cluster).items()
                 if named in ("", rack) and set(nodes).isdisjoint(instance_hosts)}
     if not possible:
-        raise Refused(f"the drill's instance runs on {', '.join(instance_hosts)}, in the rack that would fail",
+        raise Refused(f"the drill's instance runs on {', '.join(instance_hosts)}, in the rack to fail",
                       hint="migrate it to another rack, or name another rack with --on")
     roles = {rack: len({role for name in nodes for role in cluster.node(name).roles})
              for rack, nodes in possible.items()}

@@ -78,6 +78,9 @@ def _install_step(parts: Mapping[str, Contribution]) -> Step | None:
     if not any(names.values()):
         return None
     units = {node: list(_ALSO_DISABLED) for node in names}
+    for part in parts.values():
+        for node in units.keys() & part.idle_units.keys():
+            units[node] += part.idle_units[node]
     for service in (service for part in parts.values() for service in part.services):
         for node in units.keys() & service.nodes:
             units[node].append(service.unit)

@@ -127,6 +127,7 @@ def on_demand_packages(cluster: Cluster) -> tuple[str, ...]:
             *logs.packages(cluster),
             *(compute.console_packages(cluster.platform.distro) if compute else ()),
             *(telemetry.packages(cluster) if compute else ()),
+            *(cluster.platform.distribution.packages.ceph_mirror if cluster.sites else ()),
             *((REMOTE,) if cluster.remote_nodes else ()),
             *(swift.packages(cluster, storage=True) if "swift" in cluster.layers else ()))
 

@@ -127,7 +127,8 @@ class Fabric(LabLinks):
 
     def __init__(self, cluster: Cluster, nodes: Sequence[str] = ()) -> None:
         """``nodes`` replaces the order of the cluster file, for a lab whose nodes have changed."""
-        super().__init__(cluster.name, nodes or [node.name for node in cluster.nodes], segments(cluster))
+        super().__init__(cluster.site_name, nodes or [node.name for node in cluster.nodes],
+                         segments(cluster))
         self._cluster = cluster
 
     def changed_networks(self) -> list[str]:

@@ -30,9 +30,9 @@ def _ports(cluster: Cluster, requests: Exchange) -> Iterator[Port]:
 
 
 def _contribute(site: Site) -> Contribution:
-    from fournines.layers.backup import schedule
+    from fournines.layers.backup import rehearsals, schedule
 
-    return schedule.contribute(site)
+    return schedule.contribute(site).plus(rehearsals.contribution(site.controllers))
 
 
 def _leftovers(cluster: Cluster) -> Work:

@@ -27,6 +27,7 @@ from fournines.layers.ceph import (
     metrics,
     ports,
     procedures,
+    standby,
     topology,
     trees,
     users,
@@ -62,7 +63,8 @@ def exchange(cluster: Cluster, timers: Timers) -> Exchange:
     disks = {node.name: tuple(Disk(path, _LAB_DISK_MIB)
                               for path in (*spec.devices_of(node.name), *spec.db_devices_of(node.name)))
              for node in cluster.with_role(STORAGE)}
-    return Exchange(rbd_clients=spec.clients, metrics_endpoints=metrics.endpoints(cluster),
+    return Exchange(rbd_clients=(*spec.clients, *standby.clients(cluster)),
+                    metrics_endpoints=metrics.endpoints(cluster),
                     hardware=tuple(Hardware(node, ("sd_mod",), own) for node, own in disks.items() if own))
 
 
@@ -88,9 +90,9 @@ def contribute(site: Site) -> Contribution:
     names = [node.name for node in nodes]
     pools = users.pools(clients)
     device_classes.check(spec, pools)
-    earlier = users.without_backup_user(clients, spec.clients)
+    earlier = () if site.cluster.is_standby else users.without_backup_user(clients, spec.clients)
     meanwhile = (*clients, *earlier)   # both users may write backups until cinder-backup has restarted
-    usable = _usable(site, clients, meanwhile, earlier)
+    usable = _usable(site, clients, meanwhile, earlier or clients)
     keyring, has_users = _users(site, meanwhile)
     final_keyring, has_final_users = _users(site, clients)
     revoke = []
@@ -117,7 +119,7 @@ def contribute(site: Site) -> Contribution:
         invariants=(*health.invariants(ceph, pools, usable), *checks.invariants(ceph),
                     *device_classes.invariants(ceph), trees.invariant(ceph)),
         members=health.members(ceph), storage=(partial(checks.report, ceph),)
-    ).plus(metrics.contribution(site.cluster, ceph))
+    ).plus(metrics.contribution(site.cluster, ceph), standby.contribution(site, ceph))
 
 
 def _users(site: Site, clients: Sequence[RbdClient]) -> tuple[str, Predicate]:
@@ -189,4 +191,5 @@ def _lifecycle() -> Lifecycle:
 
 
 LAYER = Layer("ceph", CephSpec, after=("host",), exchange=exchange, contribute=contribute, secrets=secrets,
-              ports=ports.ports, datasets=backup.datasets, lifecycle=_lifecycle, after_change=_after_change)
+              ports=ports.ports, datasets=backup.datasets, lifecycle=_lifecycle, after_change=_after_change,
+              leftovers=standby.leftovers)

@@ -20,6 +20,7 @@ from fournines.layers.ceph.spec import CephSpec
 from fournines.layers.ceph.topology import Topology
 from fournines.layers.common.layer import Site
 
+DATASET = "ceph-users.keyring"
 HAS_OSDS = "ceph.has osds"
 REBUILD = "/usr/lib/fournines/ceph_rebuild.py"
 RESTORED_USERS = "/var/lib/fournines/ceph-restored.keyring"
@@ -37,7 +38,7 @@ def datasets(cluster: Cluster, requests: Exchange) -> tuple[Dataset, ...]:
     monitors = topology.monitors(cluster)
     ours = frozenset(user.entity for user in (users.ADMIN, *users.imported(requests.rbd_clients)))
     return (Dataset(
-        "ceph-users.keyring", "Ceph's users", monitors,
+        DATASET, "Ceph's users", monitors,
         ready=("ceph", "--connect-timeout=20", "fsid"), dump=("ceph", "auth", "export"),
         load=pipeline('umask 077; cat >"$1"', RESTORED_USERS),
         traces=("/var/lib/ceph/mon", "-name", "store.db"), before=(procedures.BOOTSTRAP,),

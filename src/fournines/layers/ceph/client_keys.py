@@ -4,10 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
+from fournines.blueprint import replies
+from fournines.blueprint.check import Described
+from fournines.blueprint.contribution import Contribution
 from fournines.blueprint.operation import Work
-from fournines.blueprint.requests import Run, WriteFile
+from fournines.blueprint.predicate import Either, Fact, Not, Test
+from fournines.blueprint.requests import FileFacts, Run, WriteFile
+from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import On, Step
 from fournines.layers.ceph import artifacts, health, keys, procedures
+from fournines.layers.ceph.existing_data import HAS_STORE
 from fournines.layers.ceph.procedures import COMMAND_S
 from fournines.layers.ceph.topology import Topology
 from fournines.layers.ceph.users import ADMIN, User
@@ -31,6 +37,21 @@ def switch_administrator(site: Site, ceph: Topology, former_key: str) -> Work:
     return Work((Step("ceph: switch to the administrator's new key", On.EACH,
                       dict.fromkeys(ceph.monitors, (with_caps, switch, of_tools)),
                       "the change needs the former key"),))
+
+
+def catch_up(site: Site, ceph: Topology) -> Contribution:
+    """For a site that has missed the other's rotation. It precedes the files, which would lock it out."""
+    with_caps, of_tools = artifacts.admin_keyrings(site)
+    probe = Probe("ceph.admin keyring", dict.fromkeys(ceph.monitors, FileFacts((of_tools.path,))),
+                  replies.digest)
+    switch = Run(("sh", "-c", f'exec <"$2"; {_SWITCH}', "sh", with_caps.path, of_tools.path),
+                 timeout_s=COMMAND_S)
+    is_current = Described(Fact(probe.name, test=Test.IN, desired=("", of_tools.sha256)),
+                           "it has the administrator's present key, or none", "has a former key")
+    return Contribution(probes=(probe,), checks=(Step(
+        "ceph: take the administrator's key that the other site has", On.EACH,
+        dict.fromkeys(ceph.monitors, (WriteFile.of(with_caps), switch, WriteFile.of(of_tools))),
+        "both sites use one secret store", unless=Either((Not(HAS_STORE), is_current))),))
 
 
 def renew_built_in(ceph: Topology) -> Work:

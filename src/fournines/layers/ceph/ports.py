@@ -21,7 +21,7 @@ def ports(cluster: Cluster, requests: Exchange) -> Iterator[Port]:
     if spec is None or spec.external:
         return
     monitors, storage = tuple(map(cluster.node, topology.monitors(cluster))), cluster.with_role(STORAGE)
-    clients = (Source.NODES, Source.BACKEND_CLIENTS)
+    clients = (Source.NODES, Source.BACKEND_CLIENTS, *((Source.OTHER_SITE,) if cluster.sites else ()))
     for number, (protocol, encryption) in _MONITOR_PORTS.items():
         yield Port(number, f"Ceph monitor, protocol {protocol}", monitors, spec.public_network, clients,
                    "cephx", encryption)

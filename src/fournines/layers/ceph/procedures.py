@@ -165,14 +165,14 @@ def pool_steps(ceph: Topology, pools: tuple[str, ...]) -> tuple[Step, ...]:
     class_rule_names = [step.name for step in class_rules]
     steps = [*racks, rule, *class_rules]
     for pool in pools:
-        steps.append(on_a_monitor(ceph, _creation(pool), "a client stores its RBD images there",
+        steps.append(on_a_monitor(ceph, creation_of(pool), "a client stores its RBD images there",
                                   health.pool_exists(pool), _create_pool(ceph, pool, len(pools)),
                                   RULE, *class_rule_names, start_of("ceph", MANAGERS)))
     for pool, device_class in ceph.spec.device_classes.items():
         move = on_a_monitor(ceph, f"ceph: move pool {pool} to its device class", "the cluster file names one",
                             device_classes.has_rule(pool, ceph.rule_of(pool)),
                             (command("osd", "pool", "set", pool, "crush_rule", ceph.rule_of(pool)),),
-                            *class_rule_names, *map(_creation, pools))
+                            *class_rule_names, *map(creation_of, pools))
         steps.append(replace(move, only_if=device_classes.holds_groups(ceph, device_class),
                              refusal="add such disks, or merge groups first: ceph osd pool set POOL pg_num "
                                      "NUMBER, with pg_autoscale_mode off"))
@@ -220,11 +220,12 @@ def rule_steps(ceph: Topology, pools: tuple[str, ...]) -> tuple[Step, ...]:
                             *(step.name for step in _class_rules(ceph)), after)
 
     # The manager creates its pool with the default rule, which has the first failure domain.
-    return (*(change(pool, _creation(pool), ceph.other_rule) for pool in pools),
+    return (*(change(pool, creation_of(pool), ceph.other_rule) for pool in pools),
             change(MANAGER_POOL, restart_of("ceph", MANAGERS), ceph.other_rule, DEFAULT_RULE))
 
 
-def _creation(pool: str) -> str:
+def creation_of(pool: str) -> str:
+    """The step that creates it."""
     return f"ceph: create pool {pool}"
 
 

@@ -70,6 +70,7 @@ class Topology:
 def topology(cluster: Cluster, spec: CephSpec, seed: str) -> Topology:
     """``seed`` is a stored secret, so that two clusters with the same name have different fsids."""
     storage = cluster.with_role(STORAGE)
+    seed += " of the second site" if cluster.is_second_site else ""
     fsid = uuid.UUID(bytes=hashlib.sha256(seed.encode()).digest()[:16], version=4)
     return Topology(spec, str(fsid), monitors(cluster),
                     {node.name: len(spec.devices_of(node.name)) or 1 for node in storage}, _racks(storage))

@@ -11,6 +11,7 @@ from pathlib import PurePosixPath
 from fournines.blueprint.contribution import RbdClient, SecretKind, SecretNeed
 from fournines.cluster.specs import BACKUP_USER
 from fournines.layers.ceph.spec import ExternalCeph
+from fournines.on_node.ceph.site_record import USER as STANDBY_USER
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,6 +68,8 @@ def rbd_users(clients: Iterable[RbdClient]) -> dict[str, User]:
                 "osd": ", ".join(f"profile {profile} pool={pool}"
                                  for pool, profile in sorted(by_pool.items())),
                 "mgr": ", ".join(f"profile rbd pool={pool}" for pool in written)}
+        if name == STANDBY_USER:   # upstream's capabilities for rbd-mirror, which also fit its peer
+            caps = {"mon": f"profile rbd-mirror, {_SNAPSHOTS}", "osd": "profile rbd", "mgr": "profile rbd"}
         users[name] = User(f"client.{name}", {kind: cap for kind, cap in caps.items() if cap})
     return users
 

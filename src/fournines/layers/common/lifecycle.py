@@ -92,6 +92,11 @@ class Reset(Enum):
     SWITCHES = auto()
 
 
+def emptying(*directories: str) -> str:
+    """For ``Stop.erase``: a command that empties those of the directories that exist."""
+    return " && ".join(f"{{ [ ! -d {each} ] || find {each}/ -mindepth 1 -delete; }}" for each in directories)
+
+
 @dataclass(frozen=True, slots=True)
 class Stop:
     """How the services of a removed node stop, and those of all nodes in a shutdown. Layers stop in the
@@ -108,6 +113,9 @@ class Stop:
     """After the phases of a shutdown: keeps the layer from reacting to the loss of these nodes."""
     release: Callable[[Site, tuple[str, ...], float], Work] | None = None
     """Undoes it when these nodes have booted. It may wait that many seconds for their services."""
+    erase: str = ""
+    """A shell command that leaves any stopped node without the layer's data, as a restore needs it. It runs
+    when a site becomes the standby."""
 
 
 @dataclass(frozen=True, slots=True)

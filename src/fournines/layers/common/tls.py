@@ -75,8 +75,10 @@ def needs(cluster: Cluster) -> Iterator[SecretNeed]:
     for name, vip in endpoints(cluster).items():
         own = cluster.tls.own.get(name)
         if own is None:
-            yield SecretNeed(f"tls.{name}", SecretKind.TLS_CERTIFICATE, vip.host,
-                             names=tuple(dict.fromkeys((vip.host, str(vip.address)))),
+            sites = cluster.sites.clusters.values() if cluster.sites else (cluster,)
+            vips = [endpoints(site).get(name, vip) for site in sites]
+            names = dict.fromkeys(text for each in vips for text in (each.host, str(each.address)))
+            yield SecretNeed(f"tls.{name}", SecretKind.TLS_CERTIFICATE, vip.host, names=tuple(names),
                              is_public=name == PUBLIC or not cluster.public_vip)
             continue
         for part, path in (("certificate", own.certificate), ("key", own.key), ("ca", own.ca)):

@@ -10,7 +10,7 @@ from fournines.cluster.topology import CONTROLLER, Cluster
 from fournines.layers.common import backends
 from fournines.layers.common.availability import VIP, ModelService, Way, replication
 from fournines.layers.common.layer import Layer, Site
-from fournines.layers.common.lifecycle import Below, Forget, Lifecycle, Skip, Stop, Upgrade
+from fournines.layers.common.lifecycle import Below, Forget, Lifecycle, Skip, Stop, Upgrade, emptying
 from fournines.layers.etcd import artifacts, encryption, health, joining, ports
 from fournines.layers.etcd.spec import EtcdSpec
 
@@ -61,7 +61,7 @@ def _lifecycle() -> Lifecycle:
         drain=Skip("a leader hands over by itself when it stops"),
         resume=Skip("the member kept its vote"),
         depart={Forget.MEMBERS: departure.forget},
-        stop=Stop(),
+        stop=Stop(erase=emptying(artifacts.DATA)),
         restore=Skip("it holds only locks"),
         upgrade=Upgrade(),
         availability=_availability)

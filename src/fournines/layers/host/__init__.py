@@ -72,7 +72,8 @@ def contribute(site: Site) -> Contribution:
                     disks.invariant(nodes), *unfinished_rotation.invariants(site), *forwarding.invariants,
                     daemons.invariant(site.controllers), security.invariant(nodes)))
     return own.plus(controller_memory.contribution(site), kernel_tables.contribution(site.cluster),
-                    log_rotation.contribution(nodes), power.contribution(nodes), latency.contribution(site.cluster))
+                    log_rotation.contribution(nodes), power.contribution(nodes),
+                    latency.contribution(site.cluster))
 
 
 def _lifecycle() -> Lifecycle:

@@ -17,7 +17,7 @@ from fournines.cluster.topology import Cluster
 from fournines.layers.common.availability import ModelService, on_controllers
 from fournines.layers.common.departure import Departure
 from fournines.layers.common.layer import Layer, Site
-from fournines.layers.common.lifecycle import Below, Forget, Lifecycle, Skip, Stop, Upgrade
+from fournines.layers.common.lifecycle import Below, Forget, Lifecycle, Skip, Stop, Upgrade, emptying
 from fournines.layers.mariadb import artifacts, backup, encryption, foreign_data, health, ports, procedures
 from fournines.layers.mariadb.spec import DatabaseSpec
 
@@ -78,11 +78,15 @@ def _forget(site: Site, departure: Departure) -> Work:
 
 
 def _lifecycle() -> Lifecycle:
+    from fournines.on_node.mariadb.galera_start import MEMBER_MARKER
+
     return Lifecycle(
         drain=Skip("the load balancer or Pacemaker moves the writer"),
         resume=Skip("the writer does not move back"),
         depart={Forget.MEMBERS: _forget},
-        stop=Stop(),
+        stop=Stop(erase=f"[ ! -d {artifacts.DATADIR} ] || {{ {emptying(artifacts.DATADIR)} && "
+                        f"rm -f {MEMBER_MARKER} && mariadb-install-db --no-defaults --user=mysql "
+                        f"--datadir={artifacts.DATADIR} --skip-test-db; }}"),
         restore=Skip("its dataset is enough"),
         upgrade=Upgrade(stop_first=True),
         availability=_availability)

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import zlib
+from collections.abc import Iterable
+
 from fournines.blueprint.contribution import Exchange
 from fournines.blueprint.datasets import Dataset, pipeline
 from fournines.cluster.topology import Cluster
@@ -19,12 +22,28 @@ _DUMP = (
     "--single-transaction", "--quick", "--hex-blob", "--routines", "--events", "--add-drop-database",
     # Galera supports no table locks, and limits the size of a transaction.
     "--skip-add-locks", "--skip-disable-keys", "--skip-no-autocommit")
+_CHUNK_BYTES, _END_BYTES = 1 << 20, 200
 _ONE_TABLE = ("SELECT CONCAT('it has the table ', table_schema, '.', table_name) "   # noqa: S608 - constants
               f"FROM information_schema.tables WHERE table_schema NOT IN {_SYSTEM!r} LIMIT 1")
 
 
 def _query(sql: str) -> tuple[str, ...]:
     return (*CLIENT, f"--execute={sql}")
+
+
+def is_complete(pieces: Iterable[bytes]) -> bool:
+    """Whether the dump ends with the comment that mariadb-dump writes last."""
+    unpacking, end = zlib.decompressobj(wbits=31), b""
+    try:
+        for piece in pieces:
+            rest = piece
+            while rest:
+                end = (end + unpacking.decompress(rest, _CHUNK_BYTES))[-_END_BYTES:]
+                rest = unpacking.unconsumed_tail
+        end += unpacking.flush()
+    except zlib.error:
+        return False
+    return unpacking.eof and end.rstrip().rpartition(b"\n")[2].startswith(b"-- Dump completed")
 
 
 def datasets(cluster: Cluster, requests: Exchange) -> tuple[Dataset, ...]:
@@ -38,4 +57,4 @@ def datasets(cluster: Cluster, requests: Exchange) -> tuple[Dataset, ...]:
         traces=(DATADIR, "-maxdepth", "1", "-type", "d", "!", "-name", ".*",
                 *(word for name in _SYSTEM for word in ("!", "-name", name))),
         empty=pipeline('found=$("$@"); echo "$found" >&2; [ -z "$found" ]', *_query(_ONE_TABLE)),
-        active_passive=cluster.pattern("database") == "active-passive"),)
+        is_complete=is_complete, active_passive=cluster.pattern("database") == "active-passive"),)

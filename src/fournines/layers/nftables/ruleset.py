@@ -47,6 +47,11 @@ def _addresses(cluster: Cluster, spec: FirewallSpec, source: Source, networks: s
         return ("0.0.0.0/0",)
     if source is Source.MANAGEMENT:
         return cluster.networks["management"].subnets
+    if source is Source.OTHER_SITE:
+        assert cluster.sites is not None
+        other = cluster.sites.clusters[cluster.sites.other]
+        return (*(node.addresses[name] for node in other.controllers
+                  for name in ("management", other.specs.ceph.public_network)), other.service_vip.address)
     if source is not Source.NODES and source not in _ROLES:
         listed: tuple[str, ...] = getattr(spec, source.value)
         return listed

@@ -27,6 +27,7 @@ from fournines.layers.common.lifecycle import (
     Start,
     Stop,
     Upgrade,
+    emptying,
 )
 from fournines.layers.nova_compute import (
     artifacts,
@@ -176,7 +177,9 @@ def _lifecycle() -> Lifecycle:
         drain=Skip("the layer api migrates the instances"),
         resume=Skip("the layer api enables the compute service"),
         depart=Skip("the layer api checks for instances, and deletes the records"),
-        stop=Stop(shutdown={Shutdown.GUESTS: guests.shut_down}, start={Start.GUESTS: guests.start}),
+        stop=Stop(shutdown={Shutdown.GUESTS: guests.shut_down}, start={Start.GUESTS: guests.start},
+                  erase=f"rm -f /etc/libvirt/qemu/instance-*.xml {guests.RECORD} && "
+                        + emptying("/var/lib/nova/instances", "/var/lib/libvirt/qemu/save")),
         restore=Restore(before={Reset.AGENTS: restore.before_restore}),
         upgrade=Upgrade(uses_schemas=True, daemons=_daemons),
         availability=_availability)

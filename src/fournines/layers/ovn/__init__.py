@@ -24,6 +24,7 @@ from fournines.layers.common.lifecycle import (
     Resume,
     Stop,
     Upgrade,
+    emptying,
 )
 from fournines.layers.ovn import (
     backup,
@@ -92,7 +93,7 @@ def _lifecycle() -> Lifecycle:
         depart={Forget.MEMBERS: departure.forget},
         # The node's address may be on one of their bridges, so these do not stop for an upgrade either.
         stop=Stop(keep=(*dict.fromkeys(each.distribution.layout.openvswitch_unit for each in PLATFORMS),
-                        chassis.SETUP_UNIT)),
+                        chassis.SETUP_UNIT), erase=emptying("/var/lib/ovn")),
         restore=Restore(before={Reset.SWITCHES: backup.before_restore}),
         upgrade=Upgrade(),
         availability=_availability)

@@ -9,7 +9,7 @@ from fournines.blueprint.operation import Work
 from fournines.blueprint.predicate import All, Fact, Not, OnAny, OnEvery, Test
 from fournines.blueprint.requests import JsonValue, Run
 from fournines.blueprint.snapshot import Probe
-from fournines.blueprint.steps import Step
+from fournines.blueprint.steps import On, Step
 from fournines.cluster.topology import GATEWAY, Node
 from fournines.layers.common import backends
 from fournines.layers.common.departure import Departure, Split
@@ -35,14 +35,25 @@ def forget(site: Site, departure: Departure) -> Work:
     for node in members.leaving:
         work = work.then(Work(tuple(_kick(site, members, each, node) for each in DATABASES)))
     removed = () if departure.returns else departure.split(chassis.nodes(departure.before)).names
-    if not removed:
-        return work
+    return work.then(delete_chassis(members, removed)) if removed else work
+
+
+def delete_chassis(members: Split, removed: tuple[str, ...]) -> Work:
+    """Neutron then gives their routers to other gateways."""
     delete = members.step(
         f"ovn: delete the chassis of {name_list(removed)}", "the other chassis keep tunnels to it",
         lambda _: tuple(Run((*_SBCTL, "--if-exists", "chassis-del", name)) for name in removed),
         done=All(tuple(Not(Fact(CHASSIS, test=Test.HAS, desired=name)) for name in removed)),
         healthy=health.is_member(SOUTHBOUND))
-    return work.then(Work((delete,), (Probe(CHASSIS, dict.fromkeys(members.staying, _LIST), parse_chassis),)))
+    return Work((delete,), (Probe(CHASSIS, dict.fromkeys(members.staying, _LIST), parse_chassis),))
+
+
+def forget_neighbours(members: Split) -> Work:
+    """For another site, where the external network's router has another MAC address."""
+    flush = (Run((*_SBCTL, "--all", "destroy", "MAC_Binding")),)
+    return Work((Step("ovn: forget the routers' neighbours", On.FIRST, dict.fromkeys(members.staying, flush),
+                      "they were learned at the other site", only_if=health.is_member(SOUTHBOUND),
+                      refusal="see fournines status, then run the command again"),))
 
 
 def _gateway_stays(departure: Departure) -> tuple[Invariant, ...]:

@@ -21,7 +21,17 @@ from fournines.cluster.topology import Cluster
 from fournines.layers.common import backends
 from fournines.layers.common.availability import ModelService, on_controllers
 from fournines.layers.common.layer import Layer, Site
-from fournines.layers.common.lifecycle import Below, Drain, Forget, Lifecycle, Resume, Skip, Stop, Upgrade
+from fournines.layers.common.lifecycle import (
+    Below,
+    Drain,
+    Forget,
+    Lifecycle,
+    Resume,
+    Skip,
+    Stop,
+    Upgrade,
+    emptying,
+)
 from fournines.layers.rabbitmq import artifacts, backup, encryption, health, ports, procedures
 from fournines.layers.rabbitmq.accounts import DRILL_ACCOUNT
 from fournines.layers.rabbitmq.spec import MessagingSpec
@@ -79,7 +89,7 @@ def _lifecycle() -> Lifecycle:
         drain={Drain.DATA: maintenance.drain},
         resume={Resume.CLIENTS: maintenance.resume},
         depart={Forget.MEMBERS: departure.forget, Forget.RECORDS: departure.delete_compute_queues},
-        stop=Stop(),
+        stop=Stop(erase=emptying("/var/lib/rabbitmq/mnesia")),
         restore=Skip("its dataset is enough"),
         upgrade=Upgrade(stop_first=True),
         availability=_availability)

@@ -2,6 +2,7 @@
 """Takes one backup on this node, signs and encrypts it, copies it off, and removes this node's oldest ones.
 
     scheduled_backup.py SETTINGS
+    scheduled_backup.py SETTINGS PATH   only write it, for the standby site
 
 The node has only the operator's public key, so it cannot read its archives. Uses only the standard library.
 """
@@ -137,7 +138,11 @@ def back_up(settings: dict[str, Any], at_s: float) -> None:
 
 if __name__ == "__main__":
     try:
-        if own := for_this_node(json.loads(Path(sys.argv[1]).read_bytes())):
+        own = for_this_node(json.loads(Path(sys.argv[1]).read_bytes()))
+        if own and sys.argv[2:]:
+            only = Path(sys.argv[2])
+            write_archive({**own, "directory": only.parent}, only, time.time())
+        elif own:
             back_up(own, time.time())
     except (Failed, OSError) as error:
         sys.exit(str(error))

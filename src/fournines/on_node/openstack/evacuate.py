@@ -4,6 +4,7 @@
     evacuate NODE ID    start the evacuation of a server, and wait until a compute has taken it or none will
     reboot NODE ID...   hard reboot those of the servers that are in ERROR there
     enable NODE         undo disable
+    many COUNT          evacuate the [NODE, ID] pairs under "servers", COUNT at a time, each to its end
 
 Standard input has the login and Nova's URL as JSON. Every command may be repeated.
 """
@@ -13,6 +14,7 @@ from __future__ import annotations
 import json
 import sys
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 
 from fournines.on_node.lib import polling
 from fournines.on_node.lib.errors import Refused, reported
@@ -26,7 +28,7 @@ MOVABLE_STATES = ("active", "stopped")
 # then, but it would start a second copy of a server before it looks at the task.
 SAFE_TASKS = ("", "rebooting", "reboot_pending", "reboot_started", "rebooting_hard", "reboot_pending_hard",
               "reboot_started_hard")
-SCHEDULED_S, POLL_S = 300.0, 2.0
+SCHEDULED_S, REBUILT_S, POLL_S = 300.0, 900.0, 2.0
 _VM_STATE, _TASK_STATE, _NOT_FOUND = "OS-EXT-STS:vm_state", "OS-EXT-STS:task_state", 404
 
 
@@ -78,6 +80,14 @@ class DeadHost(Host):
         if not polling.wait_until(lambda: not self._is_being_scheduled(server), SCHEDULED_S, POLL_S):
             raise Refused(f"no compute has taken or refused the server {server} within {SCHEDULED_S:g} s")
 
+    def await_rebuild(self, server: str) -> None:
+        """One that takes longer goes on by itself."""
+        def has_ended() -> bool:
+            found = self._server(server)
+            return found is None or not found[_TASK_STATE]
+
+        polling.wait_until(has_ended, REBUILT_S, POLL_S)
+
     def reboot(self, *servers: str) -> None:
         """It does not wait for them."""
         for server in servers:
@@ -86,10 +96,26 @@ class DeadHost(Host):
                 self._ask("POST", f"/servers/{server}/action", {"reboot": {"type": "HARD"}})
 
 
+def evacuate_many(given: Json, at_once: int) -> None:
+    """Each server gets a login, because the whole may outlast a token."""
+    def one(pair: list[str]) -> None:
+        node, server = pair
+        host = DeadHost(given["url"], cached_login(given["login"]).text, node)
+        host.evacuate(server)
+        host.await_rebuild(server)
+
+    cached_login(given["login"])   # so that the threads find a token
+    with ThreadPoolExecutor(at_once) as pool:
+        list(pool.map(one, given["servers"]))
+
+
 def main(command: str, node: str, *servers: str) -> None:
     """Run one command. A failure is one line on standard error."""
     given = json.load(sys.stdin)
     with reported():
+        if command == "many":
+            evacuate_many(given, int(node))
+            return
         host = DeadHost(given["url"], cached_login(given["login"]).text, node)
         commands: dict[str, Callable[..., None]] = {
             "disable": host.disable, "evacuate": host.evacuate, "reboot": host.reboot, "enable": host.enable}

@@ -76,7 +76,7 @@ class Instances:
         found = await asyncio.gather(*(_domains_of(context, name) for name in computes))
         self.unchecked = tuple(name for name, each in zip(computes, found, strict=True) if each is None)
         self._domains = [domain for each in found for domain in each or ()]
-        records = nova_database.parse_records(await self._query(context, nova_database.RECORDS))
+        records = nova_database.parse_records(await self.query(context, nova_database.RECORDS))
         simulated = set(backends.simulated_computes(context.site.cluster))   # they take what Nova records
         records = tuple(record for record in records if record.host not in simulated)
         changeable = [each for each in records if not self.only_held or (each.held and not each.task_state)]
@@ -86,10 +86,10 @@ class Instances:
                                                                     self._domains)
         unknown = reconcile.unknown_domains(records, self._domains)
         attached = reconcile.unrecorded_attachments(records, self._domains)
-        _report(context, "Nova's records that change", [str(each) for each in self._corrections])
-        _report(context, "instances that Nova does not know; remove each with virsh on its compute",
+        report(context, "Nova's records that change", [str(each) for each in self._corrections])
+        report(context, "instances that Nova does not know; remove each with virsh on its compute",
                 [f"{each.uuid} {each.title!r}: {each.state} on {each.host}" for each in unknown])
-        _report(context, "volumes in use that Nova does not know as attached; attach them to no other server",
+        report(context, "volumes in use that Nova does not know as attached; attach them to no other server",
                 [f"{volume}: used by {instance}" for volume, instance in attached.items()])
         context.result.update(
             corrected_instances=[{"id": each.new.uuid, "name": each.new.title, "host": each.new.host,
@@ -108,7 +108,7 @@ class Instances:
                           why="nova-compute would start a second copy of an instance that has moved"),))
 
     async def _survey(self, context: Context) -> None:
-        rows = await self._query(context, nova_database.MOVED)
+        rows = await self.query(context, nova_database.MOVED)
         self._moved = {uuid: host for uuid, host in map(str.split, rows.splitlines())}
         if "cinder" in context.site.cluster.specs.api.services:
             await self._find_unknown_volumes(context)
@@ -122,13 +122,13 @@ class Instances:
         user = backends.ceph_user(cluster, "cinder")
         images = {}
         for pool in _volume_pools(cluster):
-            images[pool] = await _output(context, self._database, f"list the volumes in the Ceph pool {pool}",
+            images[pool] = await output(context, self._database, f"list the volumes in the Ceph pool {pool}",
                                          ("rbd", "--id", user, "ls", pool))
         # After the images, so that a volume that is created meanwhile is known.
-        known = {f"volume-{uuid}" for uuid in (await self._query(context, VOLUMES)).split()}
+        known = {f"volume-{uuid}" for uuid in (await self.query(context, VOLUMES)).split()}
         unknown = [(pool, name) for pool in images for name in _unknown_volumes(images[pool].split(), known)]
         context.result["unknown_volumes"] = [name for _, name in unknown]
-        _report(context, "volumes that Cinder does not know; cinder manage takes one over",
+        report(context, "volumes that Cinder does not know; cinder manage takes one over",
                 [f"{name} in the pool {pool}" for pool, name in unknown])
 
     def _rebind(self, context: Context) -> Work:
@@ -141,7 +141,7 @@ class Instances:
         return rebind.then(Work((finish,)))
 
     async def _find_stalled(self, context: Context) -> None:
-        rows = await self._query(context, nova_database.STALLED)
+        rows = await self.query(context, nova_database.STALLED)
         self._stalled = {uuid: state for uuid, state in map(str.split, rows.splitlines())}
 
     def _reboot(self, context: Context) -> Work:
@@ -154,7 +154,7 @@ class Instances:
         await self._find_stalled(context)
         context.result.update(rebooted_instances=[uuid for uuid in before if uuid not in self._stalled],
                               stalled_instances=list(self._stalled))
-        _report(context, "instances that were not restarted; each needs openstack server reboot --hard",
+        report(context, "instances that were not restarted; each needs openstack server reboot --hard",
                 [f"{uuid}: {state}" for uuid, state in self._stalled.items()])
 
     def _forget_stalled(self, context: Context) -> Work:
@@ -167,23 +167,25 @@ class Instances:
             raise FourninesError(f"the cloud is restored, but Nova could not reboot {name_list(failed)}",
                                  hint="see openstack server event list, then reboot each with --hard")
 
-    async def _query(self, context: Context, sql: str) -> str:
+    async def query(self, context: Context, sql: str) -> str:
+        """The rows of a statement, one on each line."""
         if not self._database:
             [dataset] = (each for each in context.site.exchange.datasets if each.name == database.DATASET)
             self._database = await ready_node(context, dataset, dataset.nodes)
-        return await _output(context, self._database, "read the databases", database.CLIENT, sql)
+        return await output(context, self._database, "read the databases", database.CLIENT, sql)
 
 
 async def _domains_of(context: Context, compute: str) -> tuple[Domain, ...] | None:
     try:
-        return domains.parse(compute, await _output(context, compute, "list its domains", domains.COMMAND,
+        return domains.parse(compute, await output(context, compute, "list its domains", domains.COMMAND,
                                                     domains.source()))
     except (Unreachable, RequestFailed) as problem:
         context.notice(context.mask(problem.message))
         return None
 
 
-async def _output(context: Context, node: str, purpose: str, argv: Sequence[str], stdin: str = "") -> str:
+async def output(context: Context, node: str, purpose: str, argv: Sequence[str], stdin: str = "") -> str:
+    """What a command prints, however long. ``purpose`` completes "cannot ..."."""
     run = Run(pipeline('umask 077; out=$1; shift; "$@" >"$out"', _OUTPUT, *argv), stdin, timeout_s=_COMMAND_S)
     replies = await context.nodes[node].ask([run, ReadFile(_OUTPUT, _MOST_BYTES), RemoveFile(_OUTPUT)])
     if isinstance(read := replies[1], dict) and not isinstance(replies[0], Failed):
@@ -204,6 +206,7 @@ def _unknown_volumes(images: Sequence[str], known: Collection[str]) -> Iterator[
     return (name for name in images if name not in known and not name.endswith(".deleted"))
 
 
-def _report(context: Context, title: str, lines: Sequence[str]) -> None:
+def report(context: Context, title: str, lines: Sequence[str]) -> None:
+    """A notice with a list, unless that is empty."""
     if lines:
         context.notice("\n  ".join((f"{title}:", *lines)))

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+from contextlib import closing
+
 from fournines.blueprint.datasets import Dataset
 from fournines.blueprint.node_names import name_list
 from fournines.blueprint.preconditions import first_entry
@@ -9,6 +12,7 @@ from fournines.blueprint.snapshot import Absent, Gone
 from fournines.distros import PLATFORMS
 from fournines.errors import Refused
 from fournines.layers.backup import contents
+from fournines.layers.ceph import backup as ceph
 from fournines.layers.common.layer import Site
 from fournines.operations.backup import progress
 from fournines.operations.backup.archive import Archive, Header
@@ -36,6 +40,16 @@ def refuse_other_release(header: Header, site: Site) -> None:
                            f"{old}")
 
 
+def refuse_incomplete(archive: Archive, datasets: Iterable[Dataset]) -> None:
+    """A dump may have been cut short before it was checksummed and signed. Raises ``Refused``."""
+    for dataset in datasets:
+        if dataset.is_complete is not None:
+            with closing(archive.pieces(dataset.name)) as pieces:
+                if not dataset.is_complete(pieces):
+                    raise Refused(f"{archive.path} has only a part of {dataset.title}: the dump is cut short",
+                                  hint="use an earlier backup")
+
+
 def datasets_to_load(header: Header, site: Site) -> tuple[Dataset, ...]:
     """Raises ``Refused`` if the cluster file has no layer for some of the data."""
     known = {each.name for each in site.exchange.datasets}
@@ -45,11 +59,13 @@ def datasets_to_load(header: Header, site: Site) -> tuple[Dataset, ...]:
     return tuple(each for each in site.exchange.datasets if each.name in header.datasets)
 
 
-async def progress_or_blank(context: Context, archive: Archive) -> Progress:
-    """How far this archive's restore has come. Raises ``Refused`` if a controller has any other data."""
+async def progress_or_blank(context: Context, archive: Archive, *, keeps_ceph: bool = False) -> Progress:
+    """How far this archive's restore has come. Raises ``Refused`` if a controller has any other data.
+
+    With ``keeps_ceph``, the nodes are a standby site's, whose Ceph runs already."""
     controllers = context.site.controllers
     traces = [first_entry(f"restore.{each.name}", controllers, each.traces[0], matching=each.traces[1:])
-              for each in context.site.exchange.datasets]
+              for each in context.site.exchange.datasets if not (keeps_ceph and each.name == ceph.DATASET)]
     probes = (progress.probe(controllers), *traces)
     snapshot = await context.observe(probes)
     for node in controllers:
@@ -73,7 +89,7 @@ async def progress_or_blank(context: Context, archive: Archive) -> Progress:
     if others and furthest.begun:
         raise Refused(f"{name_list(others)} lost the data that this restore had already loaded",
                       hint="reinstall all controllers, and restore again")
-    if not ours:
+    if not ours and not keeps_ceph:
         await _refuse_used_arbitrators(context)
     return furthest
 

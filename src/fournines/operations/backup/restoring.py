@@ -39,7 +39,7 @@ def restore(archive: Archive, *, empty_ceph: bool = False, via: Via = Via.AUTO,
     ``via`` and ``ssh_config`` have no effect: the data take the way that ``operate`` is given.
     """
     async def stages(context: Context) -> Sequence[Stage]:
-        return await _Restore(archive, empty_ceph).stages(context)
+        return await Restoring(archive, empty_ceph).stages(context)
 
     return Operation(f"restore the backup of {archive.header.created}", stages,
                      question="Restore it? Changes after the backup was taken are not in it")
@@ -74,11 +74,12 @@ def _last(site: Site) -> set[str]:
     return {name for each in _entries(site).values() for name in each.last}
 
 
-def _starting(site: Site, blueprint: Blueprint) -> Blueprint:
+def _starting(site: Site, is_checked: bool, blueprint: Blueprint) -> Blueprint:
     """The apply that follows the load."""
     repeated, last = {name for each in _entries(site).values() for name in each.repeated}, _last(site)
-    return replace(blueprint, steps=tuple(replace(step, unless=None) if step.name in repeated else step
-                                          for step in blueprint.steps if step.name not in last))
+    return replace(blueprint, invariants=blueprint.invariants if is_checked else (),
+                   steps=tuple(replace(step, unless=None) if step.name in repeated else step
+                               for step in blueprint.steps if step.name not in last))
 
 
 def _afterwards(context: Context) -> list[Stage]:
@@ -88,28 +89,35 @@ def _afterwards(context: Context) -> list[Stage]:
 
 
 @dataclass(slots=True)
-class _Restore:
+class Restoring:
     """One preview or run."""
 
     archive: Archive
-    empty_ceph: bool
+    empty_ceph: bool = False
+    records: Instances | None = None
+    """What compares the loaded records with the cloud, if that is not the one that was backed up. Its Ceph is
+    left as it is, and its health is the caller's to check."""
     progress: Progress = field(default_factory=Progress)
     instances: Instances = field(default_factory=Instances)
 
     async def stages(self, context: Context) -> list[Stage]:
+        """Raises ``Refused`` if the archive does not fit the cluster."""
         header = self.archive.header
         refusals.refuse_other_release(header, context.site)
         datasets = refusals.datasets_to_load(header, context.site)
-        self.progress = await refusals.progress_or_blank(context, self.archive)
+        self.progress = await refusals.progress_or_blank(context, self.archive,
+                                                         keeps_ceph=self.records is not None)
         context.result.update(self.archive.summary())
-        has_instances = "compute" in context.site.cluster.layers and "nova" in header.services
+        has_instances = self.records is not None or (
+            "compute" in context.site.cluster.layers and "nova" in header.services)
         rebuilds_ceph = context.site.cluster.has_own_ceph and not self.empty_ceph
-        self.instances = Instances(self.progress.phase is Phase.FINISHED, self.progress.unchecked,
-                                   lost_sessions=has_instances and rebuilds_ceph)
+        self.instances = self.records or Instances(
+            self.progress.phase is Phase.FINISHED, self.progress.unchecked,
+            lost_sessions=has_instances and rebuilds_ceph)
         if self.progress.phase is Phase.FINISHED:
             context.notice("this backup has already been restored on these nodes")
             return self._late_computes(context) if self.progress.unchecked else []
-        for what in header.left_out:
+        for what in () if self.records else header.left_out:
             context.notice(f"not in the backup: {what}")
         loading = [*await self._loading(context, datasets),
                    *(self.instances.before_nova() if has_instances else ())
@@ -119,7 +127,8 @@ class _Restore:
         after = context.of_layers({layer: each.after for layer, each in _entries(context.site).items()
                                    if each.after})
         return [*loading, Local("record that all data are loaded", partial(self._enter, Phase.LOADED)),
-                Apply(f"{upgrade}start the services", adapt=partial(_starting, context.site)),
+                Apply(f"{upgrade}start the services",
+                      adapt=partial(_starting, context.site, self.records is None)),
                 *([Steps("load what needs the running services", after)] if after.steps else []),
                 *(self.instances.after_nova() if has_instances else ()),
                 *(data_migrations(context) if upgrade else ()),
@@ -139,7 +148,8 @@ class _Restore:
 
     async def _loading(self, context: Context, datasets: Sequence[Dataset]) -> list[Stage]:
         site = context.site
-        rebuild = await ceph_monitors.stages(context, self.empty_ceph)
+        await asyncio.to_thread(refusals.refuse_incomplete, self.archive, datasets)
+        rebuild = [] if self.records else await ceph_monitors.stages(context, self.empty_ceph)
         return [
             Steps("reserve the controllers for this restore",
                   self._reserve(site.controllers).then(_reset(context)), batched=True),

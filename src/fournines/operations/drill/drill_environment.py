@@ -100,10 +100,10 @@ async def environment_of(opened: Opened, location: Location, tenant: TenantOptio
     chosen_jobs = job_settings(jobs, jobs_of(opened.cluster), options.flavor) if jobs else None
     small_flavor = shares_host and chosen_jobs is not None and JobKind.SERVER in chosen_jobs.kinds
     needs_tenant = small_flavor or bool(paths - {TenantPath.LISTINGS})
-    prepare = preparing(paths, options, prefix, _accounts(opened, secrets), opened.state,
+    prepare = preparing(paths, options, prefix, accounts_of(opened, secrets), opened.state,
                         partial(location.guest_image, on_notice), small_flavor) if needs_tenant else None
     can = location.capabilities(opened.cluster)
-    bmcs = _bmcs(opened, store) if power and not machines.controls and Capability.POWER in can else {}
+    bmcs = bmcs_of(opened, store) if power and not machines.controls and Capability.POWER in can else {}
     transports = location.transports(opened.cluster)
     nodes = {node: PipeNode(transport) for node, transport in transports.items()}
     resources = resources_of(opened.cluster, opened.timers)
@@ -131,7 +131,7 @@ async def environment_of(opened: Opened, location: Location, tenant: TenantOptio
         await leave(nodes, transports)
 
 
-def _bmcs(opened: Opened, store: SecretStore) -> Mapping[str, BmcMachine]:
+def bmcs_of(opened: Opened, store: SecretStore) -> Mapping[str, BmcMachine]:
     """A password comes from the environment, or else from the secret store."""
     from fournines.cluster.secrets import variable_of
     from fournines.drills.run.real_power import bmc_machines
@@ -152,7 +152,7 @@ async def tenant_resources(opened: Opened, location: Location, on_notice: Notify
     if "api" not in opened.cluster.layers:
         return []
     prefix = location.client_prefix(opened.cluster)
-    tenant, admin = _accounts(opened, opened.secrets(opened.store()))
+    tenant, admin = accounts_of(opened, opened.secrets(opened.store()))
     cleanups = []
     for account in (tenant, admin):
         listed, unlisted = await run_listing(prefix, account, on_notice, flavors=account is admin)
@@ -161,7 +161,7 @@ async def tenant_resources(opened: Opened, location: Location, on_notice: Notify
     return cleanups
 
 
-def _accounts(opened: Opened, secrets: Mapping[str, str]) -> tuple[KeystoneSettings, KeystoneSettings]:
+def accounts_of(opened: Opened, secrets: Mapping[str, str]) -> tuple[KeystoneSettings, KeystoneSettings]:
     """The drills' Keystone user, and Fournines's own. An earlier version's cluster has only the
     administrator."""
     from fournines.drills.clients.endpoints import clients_of

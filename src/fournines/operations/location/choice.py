@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 from fournines.errors import FourninesError
 from fournines.operations.connection import Location, Via
 from fournines.operations.location.lab import InLab, LabOverSsh, cluster_files
+from fournines.operations.location.lab import temporary_lab as temporary_lab  # for rehearsals
 from fournines.operations.location.ssh import OverSsh, transports_of_hosts
 
 if TYPE_CHECKING:
@@ -20,10 +21,11 @@ if TYPE_CHECKING:
 DEFAULT_FILE = Path("cluster.yaml")
 
 
-def choose(cluster: str, file: Path, via: Via, ssh_config: Path | None) -> Location:
-    """Raises ``FourninesError`` if ``via`` demands a lab and none is running."""
-    via, lab = Via(via), InLab(cluster)   # Python callers may pass its value
-    if via is not Via.SSH and lab.is_up:
+def choose(site: Cluster, file: Path, via: Via, ssh_config: Path | None) -> Location:
+    """Raises ``FourninesError`` if ``via`` demands a lab and none is running. If the first of two sites is
+    in a lab, so is the second."""
+    via, cluster, lab = Via(via), site.name, InLab(site.site_name)   # Python callers may pass its value
+    if via is not Via.SSH and (lab.is_up or InLab(cluster).is_up):
         return lab
     if via is Via.LAB:
         raise FourninesError(f"no lab of the cluster {cluster} is up on this host",
@@ -47,7 +49,7 @@ def named_hosts(hosts: Sequence[str], via: Via, ssh_config: Path | None) -> dict
 
 def provided_secrets(cluster: Cluster, needs: Iterable[SecretNeed]) -> Mapping[str, str]:
     """The secrets that come with machines. All locations share the store, so it is the same for each."""
-    return InLab(cluster.name).given_secrets(cluster, needs)
+    return InLab(cluster.site_name).given_secrets(cluster, needs)
 
 
 def file_or_new(file: Path | None) -> Path:
@@ -57,7 +59,7 @@ def file_or_new(file: Path | None) -> Path:
 
 def default_file() -> Path:
     """The cluster file of the only lab on this host, else ``./cluster.yaml``."""
-    noted = list(cluster_files().values())
+    noted = list(dict.fromkeys(cluster_files().values()))
     if len(noted) == 1:
         if DEFAULT_FILE.exists() and DEFAULT_FILE.resolve() != noted[0]:
             print(f"note: using the lab of {noted[0]}, not ./{DEFAULT_FILE}", file=sys.stderr)

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import contextmanager
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
@@ -148,6 +149,19 @@ def cluster_files() -> dict[str, Path]:
     """The file that each lab on this host was built from, by the lab's name."""
     notes = sorted(Paths().labs.glob(f"*/{_FILE_NOTE}"))
     return {note.parent.name: Path(note.read_text(encoding="utf-8")) for note in notes}
+
+
+@contextmanager
+def temporary_lab(cluster: Cluster, hardware: Mapping[str, Hardware],
+                  on_notice: Callable[[str], None]) -> Iterator[None]:
+    """Blank machines, which replace any that a killed run has left. No command takes them as its default."""
+    lab = _telling(cluster, on_notice)
+    lab.down()
+    try:
+        lab.up(hardware)
+        yield
+    finally:
+        lab.down()
 
 
 def _lab(cluster: Cluster) -> Lab:

@@ -16,12 +16,12 @@ def for_lab(opened: Opened, on_notice: Notify, *, keep_settings: bool, own_kerne
     from fournines.lab.layout import Driver, machines_of
     from fournines.lab.substitutes import is_written_for_a_lab, substituted
 
-    lab = InLab(opened.cluster.name)
+    lab = InLab(opened.cluster.site_name)
     if lab.is_up:
         if not lab.substitutes_note.exists():
             return opened
         if keep_settings:
-            raise LabError(f"lab {opened.cluster.name} was created without --keep-settings",
+            raise LabError(f"lab {opened.cluster.site_name} was created without --keep-settings",
                            hint="take it down and up again")
         has_uml = lab.has_uml()
     elif keep_settings or is_written_for_a_lab(opened.cluster):
@@ -40,7 +40,7 @@ def for_lab(opened: Opened, on_notice: Notify, *, keep_settings: bool, own_kerne
 
 def leave_notes(opened: Opened) -> None:
     """Record in the running lab that it was built from this result of ``for_lab``."""
-    lab = InLab(opened.cluster.name)
+    lab = InLab(opened.cluster.site_name)
     if opened.substitute:
         write_durably(lab.substitutes_note, b"")
     write_durably(lab.file_note, str(opened.file.resolve()).encode())
@@ -53,4 +53,4 @@ def labs_of(file: Path | None) -> tuple[str, ...]:
     """
     path = file or default_file()
     made = tuple(name for name, noted in cluster_files().items() if noted == path.resolve())
-    return made or (open_cluster(path).cluster.name,)
+    return made or (open_cluster(path).cluster.site_name,)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from contextlib import suppress
 from dataclasses import replace
 
@@ -28,12 +28,14 @@ _STOP_S, _STOP_ALL_S = 600.0, 1800.0
 _STOP_ACTIVE = ('units=$(systemctl list-units --plain --no-legend "$@" | cut -d" " -f1); '
                 '[ -z "$units" ] || systemctl stop $units || exit; '
                 'while systemctl list-jobs --no-legend | grep -qw stop; do sleep 0.5; done')
+# Init scripts are skipped: update-rc.d fails on one that was never enabled, and then no unit is disabled.
+_INSTALLED = ('export SYSTEMCTL_SKIP_SYSV=1; '
+              'units=$(systemctl list-unit-files --no-legend "$@" | cut -d" " -f1); ')
 # One transaction, so that systemd stops the units in the order of a shutdown. Other units start some of them
 # even if they are disabled, so they are masked too. That fails for a unit file in /etc.
-# Init scripts are skipped: update-rc.d fails on one that was never enabled, and then no unit is disabled.
-_STOP = ('export SYSTEMCTL_SKIP_SYSV=1; units=$(systemctl list-unit-files --no-legend "$@" | cut -d" " -f1); '
-         'systemctl stop $units && systemctl disable --no-reload $units && '
+_STOP = (_INSTALLED + 'systemctl stop $units && systemctl disable --no-reload $units && '
          '{ for unit in $units; do systemctl mask --no-reload "$unit"; done; systemctl daemon-reload; }')
+_DISABLE = _INSTALLED + '{ [ -z "$units" ] || systemctl disable $units; } && systemctl reset-failed'
 
 
 async def running_nodes(context: Context, departure: Departure) -> tuple[str, ...]:
@@ -70,10 +72,11 @@ def stop_services(site: Site, departure: Departure) -> Work:
     return work
 
 
-def stop_all(site: Site, nodes: tuple[str, ...]) -> Work:
-    """For a shutdown. The layers stop in the reverse order of their start, and start again at boot."""
+def stop_all(site: Site, nodes: tuple[str, ...], but: Collection[str] = ()) -> Work:
+    """For a shutdown. The layers stop in the reverse order of their start, and start again at boot. Those in
+    ``but`` keep running."""
     work = Work()
-    for layer, _, services in _layers(site):
+    for layer, _, services in _layers(site, but):
         units = tuple(each.unit for each in services)
         members = {name for each in services for name in each.nodes}
         asked = [name for name in nodes if name in members]
@@ -87,15 +90,28 @@ def stop_all(site: Site, nodes: tuple[str, ...]) -> Work:
     return work
 
 
+def erase_all(site: Site, nodes: tuple[str, ...], but: Collection[str]) -> Work:
+    """After ``stop_all``: the services no longer start at boot, and their data are gone."""
+    found = list(_layers(site, but))
+    units = dict.fromkeys(each.unit for _, _, services in found for each in services)
+    disable = Run(("sh", "-c", _DISABLE, "sh", *units), timeout_s=_STOP_S)
+    work = Work((Step("site: disable the services", On.EACH, dict.fromkeys(nodes, (disable,)),
+                      "a standby runs none"),))
+    steps = [Step(f"{layer}: erase the data", On.EACH,
+                  dict.fromkeys(nodes, (Run(("sh", "-c", stop.erase), timeout_s=_STOP_S),)),
+                  "a promotion loads the primary's") for layer, stop, _ in found if stop.erase]
+    return work.then(Work(tuple(steps)))
+
+
 def _parse_active(reply: JsonValue) -> tuple[str, ...]:
     return tuple(name for name, unit in replies.units(reply).items() if not unit.is_stopped)
 
 
-def _layers(site: Site) -> Iterator[tuple[str, Stop, list[Service]]]:
+def _layers(site: Site, but: Collection[str] = ()) -> Iterator[tuple[str, Stop, list[Service]]]:
     """Each layer that has services to stop, the last first."""
     stops = {name: life.stop for name, life in lifecycles(site.cluster, layers.LAYERS).items()}
     for layer in reversed(layers.LAYERS):
-        if isinstance(stop := stops.get(layer.name), Stop):
+        if isinstance(stop := stops.get(layer.name), Stop) and layer.name not in but:
             services = [each for each in layer.contribute(site).services if each.unit not in stop.keep]
             if services:
                 yield layer.name, stop, services

@@ -35,7 +35,7 @@ def shutdown(*, without: Sequence[str] = ()) -> Operation:
             _go_on_without(context, snapshot.gone)
         context.result["nodes"] = list(nodes)
         found: list[Stage] = [Steps("mark the nodes", power.begin_shutdown(nodes))]
-        found += _guests_stages(context, nodes, (Shutdown.GUESTS,) if services_stop else tuple(Shutdown))
+        found += guests_stages(context, nodes, (Shutdown.GUESTS,) if services_stop else tuple(Shutdown))
         holds = [stop.hold(context.site, nodes) for stop in shared.stops(context) if stop.hold]
         if holds and not services_stop:
             found.append(Steps("hold off the recovery", sum(holds, Work())))
@@ -63,7 +63,8 @@ def _go_on_without(context: Context, gone: Mapping[str, object]) -> None:
         context.notice(f"unreachable, and not shut down: {name_list(gone)}")
 
 
-def _guests_stages(context: Context, nodes: tuple[str, ...], phases: Sequence[Shutdown]) -> list[Stage]:
+def guests_stages(context: Context, nodes: tuple[str, ...], phases: Sequence[Shutdown]) -> list[Stage]:
+    """They end with no guest running on these nodes."""
     work, _ = joined({node: shared.in_phases(context, phases, lambda stop: stop.shutdown, node)
                       for node in nodes})
     hypervisors = shared.hypervisors(context, nodes)

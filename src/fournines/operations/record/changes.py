@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import TYPE_CHECKING
 
 from fournines import layers
@@ -18,7 +19,7 @@ from fournines.engine import graph
 from fournines.engine.compile import Blueprint, chosen
 from fournines.engine.steps.desired_state import FilesAsDesired, PathState, Phase, UnitIn
 from fournines.errors import Refused
-from fournines.operations.record import applied, releases
+from fournines.operations.record import applied, primary_site, releases
 
 if TYPE_CHECKING:
     from fournines.cluster.secrets import SecretStore
@@ -117,17 +118,18 @@ class Changes:
 async def pending(opened: Opened, store: SecretStore, nodes: Mapping[str, Node]) -> Changes:
     """Only the last completed file decides what is refused, so that a failed apply can be corrected."""
     record = (await applied.read(applied.controllers(opened, nodes), store.identity)).newest(store.contents)
-    release = await releases.refused_change(opened, nodes)
+    release = (*await releases.refused_change(opened, nodes), *await primary_site.refused_role(opened, nodes))
     if record is None or record.completed is None:
         return Changes(release)
     content = opened.file.read_bytes()
     others = [each for each in (record.completed, *record.begun) if each != content]
-    edition = store.contents.edition
-    now = version_of(content, layers.SPECS, edition) if others else None
+    read = partial(version_of, specs=layers.SPECS, edition=store.contents.edition,
+                   second=opened.cluster.is_second_site)
+    now = read(content) if others else None
     found: dict[tuple[str, object], Change] = {}
     former = []
     for each in others:
-        if now and (was := version_of(each, layers.SPECS, edition)):
+        if now and (was := read(each)):
             former.append(opened.substitute(was.cluster) if opened.substitute else was.cluster)
             for change in compare(was, now):
                 if each is record.completed or not change.is_refused:

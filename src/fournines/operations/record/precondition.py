@@ -37,7 +37,8 @@ async def refuse_outdated_store(opened: Opened, store: SecretStore, nodes: Mappi
     if (record := copies.newest(store.contents)) is None:
         if copies.newest():
             on_notice(f"the controllers were deployed with another secret store. To fetch it: {pull}")
-    elif problem := objection(store.contents, record.secrets, owns_store=location.owns_store):
+    elif problem := objection(store.contents, record.secrets,
+                              owns_store=location.owns_store and not opened.cluster.is_standby):
         shared = "" if location.owns_store else _IF_SHARED
         raise Refused(f"the secret store {opened.secrets_file} {problem}\n"
                       f"the cluster's store was recorded by {record.by} at {record.at}",

@@ -148,8 +148,8 @@ async def _as_applied(context: Context, release: str) -> Context:
     opened, store = context.opened, context.store
     copies = await applied.read(applied.controllers(opened, context.nodes), store.identity)
     record = copies.newest(store.contents)
-    version = (version_of(record.completed, SPECS, store.contents.edition) if record and record.completed
-               else None)
+    version = (version_of(record.completed, SPECS, store.contents.edition,
+                          second=opened.cluster.is_second_site) if record and record.completed else None)
     if version is None or version.cluster.release != release:
         return at_release(context, release)
     return at_release(context, release, with_files_in(opened.file.parent, version.cluster.wheels))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime
@@ -64,6 +65,7 @@ class Metrics(Collector):
             yield from self._roles(poll.status)
             yield from self._redundancy(poll.status)
             yield from self._storage(poll.status)
+            yield from self._standby(poll.status)
             yield from self._capacity(poll.status.capacity)
             yield self._gauge(
                 "stuck_resource_seconds", "How long a tenant's stuck resource has been in its state. Only "
@@ -136,6 +138,17 @@ class Metrics(Collector):
                           ("storage", "check", "severity"),
                           (((each.name, check.code, check.severity.value), 1)
                            for each in status.storage for check in each.checks))
+
+    def _standby(self, status: Status) -> Iterator[Metric]:
+        yield self._gauge("standby_lag_seconds", "How far the standby site's copy of the `disks` or the "
+                          "`control-plane` lags, at most. Infinite if none is known.", ("part",),
+                          (((copy.part,), math.inf if copy.lag_s is None else copy.lag_s)
+                           for copy in status.standby))
+        yield self._gauge("standby_max_lag_seconds", "How far the cluster file lets it lag.", ("part",),
+                          (((copy.part,), copy.max_lag_s) for copy in status.standby))
+        yield self._gauge("standby_not_covered", "1 for each disk or kind of data that the standby site "
+                          "lacks altogether.", ("name",),
+                          (((name,), 1) for copy in status.standby for name in copy.not_covered))
 
     def _capacity(self, capacity: Capacity) -> Iterator[Metric]:
         parts = {"zones": capacity.zones, "pools": capacity.pools, "floating_ips": capacity.floating_ips}

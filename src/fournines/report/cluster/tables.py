@@ -8,7 +8,7 @@ from rich.console import Console
 from rich.text import Text
 
 from fournines.blueprint import out_for_repair
-from fournines.blueprint.contribution import StorageReport, StuckResource
+from fournines.blueprint.contribution import StandbyCopy, StorageReport, StuckResource
 from fournines.blueprint.node_names import IN_FULL, name_list
 from fournines.blueprint.reasons import listed, of_nodes
 from fournines.cluster import sizes
@@ -98,6 +98,8 @@ def show_status(console: Console, status: Status) -> None:
     console.print()
     for storage in status.storage:
         _show_storage(console, storage)
+    if status.standby:
+        _show_standby(console, status.standby)
     show_capacity(console, status.capacity)
     if status.stuck:
         _show_stuck(console, status.stuck)
@@ -123,6 +125,21 @@ def _show_down_servers(console: Console, status: Status) -> None:
             console.print(line(f"  {server}"))
         if len(servers) > _MOST_DOWN:
             console.print(line((f"  and {len(servers) - _MOST_DOWN} more; see --json", QUIET)))
+
+
+def _show_standby(console: Console, copies: Sequence[StandbyCopy]) -> None:
+    table = plain_table("copy at the standby site", "lag", "allowed")
+    for copy in copies:
+        lag = ("no copy is known", BAD) if copy.lag_s is None else (
+            f"{copy.lag_s:.0f} s", GOOD if copy.lag_s <= copy.max_lag_s else BAD)
+        table.add_row(copy.part, line(lag), f"{copy.max_lag_s:g} s")
+    console.print(table)
+    missing = [pair for copy in copies for pair in copy.not_covered.items()]
+    for what, reason in missing[:_MOST_DOWN]:
+        console.print(line(("not covered: ", DOUBTFUL), f"{what}: {reason}"))
+    if len(missing) > _MOST_DOWN:
+        console.print(line((f"  and {len(missing) - _MOST_DOWN} more; see --json", QUIET)))
+    console.print()
 
 
 def _show_stuck(console: Console, stuck: Sequence[StuckResource]) -> None:

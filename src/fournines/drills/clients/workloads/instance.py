@@ -41,7 +41,7 @@ done"""
 
 
 @asynccontextmanager
-async def _ssh(tenant: TenantSettings, command: str) -> AsyncIterator[asyncssh.SSHClientProcess[bytes]]:
+async def ssh(tenant: TenantSettings, command: str) -> AsyncIterator[asyncssh.SSHClientProcess[bytes]]:
     """Raises OSError. The host key is not checked: the instance is new, and no secret is sent to it."""
     try:
         connection = await asyncssh.connect(
@@ -59,8 +59,9 @@ async def _ssh(tenant: TenantSettings, command: str) -> AsyncIterator[asyncssh.S
 
 
 @asynccontextmanager
-async def _serving(tenant: TenantSettings, command: str) -> AsyncIterator[Pipe]:
-    async with _ssh(tenant, command) as process:
+async def serving(tenant: TenantSettings, command: str) -> AsyncIterator[Pipe]:
+    """Once the command has printed ``READY``. Raises OSError."""
+    async with ssh(tenant, command) as process:
         async with asyncio.timeout(LOGIN_S):
             if (first := await process.stdout.readline()) != READY:
                 reason = first or await process.stderr.read()
@@ -68,7 +69,8 @@ async def _serving(tenant: TenantSettings, command: str) -> AsyncIterator[Pipe]:
         yield process.stdin.write, aiter(process.stdout)
 
 
-def _as_root(script: str, *arguments: str) -> str:
+def as_root(script: str, *arguments: str) -> str:
+    """The command line that runs a shell script as root."""
     command = shlex.join(("sh", "-c", script, "sh", *arguments))
     return f'[ "$(id -u)" = 0 ] || set -- sudo -n; exec "$@" {command}'
 
@@ -80,7 +82,7 @@ class ConnectionWorkload:
 
     def __init__(self, tenant: TenantSettings, path: str, period_s: float) -> None:
         self.path, self.period_s = path, period_s
-        self._lines = LineService(partial(_serving, tenant, _ECHO), REPLY_TIMEOUT_S)
+        self._lines = LineService(partial(serving, tenant, _ECHO), REPLY_TIMEOUT_S)
 
     async def start(self) -> None:
         await self._lines.start()
@@ -102,7 +104,7 @@ class VolumeWorkload:
         self.path, self.period_s = path, period_s
         self._tenant, self._run, self._emit = tenant, run, emit
         self._arguments = (tenant.device, run, str(tenant.sectors // 128))   # the last is in blocks of 64 KiB
-        self._lines = LineService(partial(_serving, tenant, _as_root(_WRITE, *self._arguments)),
+        self._lines = LineService(partial(serving, tenant, as_root(_WRITE, *self._arguments)),
                                   REPLY_TIMEOUT_S, RESTARTED_S if tenant.restarts else 0.0)
         self._sector = 0
 
@@ -132,7 +134,7 @@ class VolumeWorkload:
         """Retries until one read is complete."""
         while True:
             with contextlib.suppress(OSError):
-                async with _ssh(self._tenant, _as_root(_READ, *self._arguments)) as process:
+                async with ssh(self._tenant, as_root(_READ, *self._arguments)) as process:
                     lines = (await process.stdout.read()).decode(errors="replace").splitlines()
                     if lines[-1:] == ["end"]:
                         return lines

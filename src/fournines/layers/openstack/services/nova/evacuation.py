@@ -21,7 +21,8 @@ from fournines.layers.openstack.services.nova import stranded
 from fournines.layers.openstack.services.nova.stranded import Compute, Server
 from fournines.on_node.openstack import evacuate, nova_host
 
-_COMMAND_S, _REBUILT_S, _HEARTBEAT_S = 2 * evacuate.SCHEDULED_S, 900.0, 30.0
+_COMMAND_S, _HEARTBEAT_S = 2 * evacuate.SCHEDULED_S, 30.0
+_PER_COMPUTE, _MOST_AT_ONCE = 2, 32
 _AGAIN = "see fournines status, then run the same command again"
 
 
@@ -45,11 +46,7 @@ class Evacuation:
         return FirstKnown(self.controllers, Check(stranded.PROBE, dict, text, judge, text, names_node=False))
 
     def _script(self, controller: str, command: str, *servers: str) -> tuple[Request, ...]:
-        member = self.site.cluster.node(controller)
-        given = {"login": cloud.login(self.site, member),
-                 "url": f"{nova.SERVICE.member_url(self.site, member)}/v2.1"}
-        return run_once("openstack", "evacuate.py", command, self.node, *servers, stdin=json.dumps(given),
-                        timeout_s=_COMMAND_S)
+        return _script(self.site, controller, (command, self.node, *servers), _COMMAND_S)
 
     def _step(self, name: str, why: str, *command: str, unless: Predicate) -> Work:
         requests = {controller: self._script(controller, *command) for controller in self.controllers}
@@ -118,7 +115,7 @@ class Evacuation:
 
         ended = self._holds("every evacuation has ended", lambda found: _listed("under way", moving(found)))
         return self._wait("wait for the evacuations", "the servers are rebuilt on their new computes", ended,
-                          _REBUILT_S, Meter(self.probe, left))
+                          evacuate.REBUILT_S, Meter(self.probe, left))
 
     def enable(self) -> Work:
         """Undo ``disable``."""
@@ -145,6 +142,26 @@ class Evacuation:
         """The end of ``restart``."""
         return self._wait(f"wait for the servers on {self.node}", "they ran before it died",
                           self._none_in_error(servers), evacuate.SCHEDULED_S)
+
+
+def _script(site: Site, controller: str, words: Sequence[str], timeout_s: float,
+            **more: object) -> tuple[Request, ...]:
+    member = site.cluster.node(controller)
+    given = {"login": cloud.login(site, member), "url": f"{nova.SERVICE.member_url(site, member)}/v2.1"}
+    return run_once("openstack", "evacuate.py", *words, stdin=json.dumps(given | more), timeout_s=timeout_s)
+
+
+def evacuate_site(site: Site, servers: Sequence[tuple[str, str]]) -> Work:
+    """Bring the other site's servers to this one's computes, in this order. Each is a host and an ID."""
+    if not servers:
+        return Work()
+    at_once = min(_PER_COMPUTE * len(site.cluster.computes), _MOST_AT_ONCE)
+    timeout_s = (evacuate.SCHEDULED_S + evacuate.REBUILT_S) * (len(servers) // at_once + 1)
+    restore = tuple(map(stranded.restore_states, dict.fromkeys(host for host, _ in servers)))
+    requests = {name: (*restore, *_script(site, name, ("many", str(at_once)), timeout_s, servers=servers),
+                       *restore) for name in site.controllers}
+    return Work((Step(f"compute: evacuate the other site's servers, {at_once} at a time", On.FIRST, requests,
+                      "Nova gives each a compute, and new connections to its volumes"),))
 
 
 def _listed(what: str, servers: Sequence[str]) -> str:

@@ -33,9 +33,9 @@ _FORMER_STATE = f"IF(i.power_state = {RUNNING}, 'active', 'stopped')"
 _WRONGLY_IN_ERROR = f"i.vm_state = 'error' AND i.task_state IS NULL AND {_IS_UNPLACED}"
 _FAULT = ("SELECT f.message FROM nova.instance_faults f WHERE f.instance_uuid = i.uuid AND f.deleted = 0"
           " AND f.created_at >= s.last_seen_up ORDER BY f.id DESC LIMIT 1")
-_HAS_OWN_DISK = ("i.ephemeral_gb > 0 OR NOT EXISTS (SELECT 1 FROM nova.block_device_mapping d"
-                 " WHERE d.instance_uuid = i.uuid AND d.deleted = 0 AND d.boot_index = 0"
-                 " AND d.destination_type = 'volume')")
+HAS_OWN_DISK = ("i.ephemeral_gb > 0 OR NOT EXISTS (SELECT 1 FROM nova.block_device_mapping d"
+                " WHERE d.instance_uuid = i.uuid AND d.deleted = 0 AND d.boot_index = 0"
+                " AND d.destination_type = 'volume')")
 
 
 @dataclass(frozen=True, slots=True)
@@ -107,7 +107,7 @@ def _query(cluster: Cluster, nodes: Collection[str]) -> str:
     server = ("i.uuid, COALESCE(i.display_name, ''), i.project_id,"
               " COALESCE((SELECT p.name FROM keystone.project p WHERE p.id = i.project_id), ''),"
               f" IF({_WRONGLY_IN_ERROR}, {_FORMER_STATE}, i.vm_state), COALESCE(i.task_state, ''),"
-              f" {_HAS_OWN_DISK}, COALESCE((SELECT m.status {_LAST}), ''), COALESCE(({_FAULT}), '')")
+              f" {HAS_OWN_DISK}, COALESCE((SELECT m.status {_LAST}), ''), COALESCE(({_FAULT}), '')")
     return (f"{_CURRENT}SELECT JSON_ARRAY(s.host, JSON_ARRAY({service}), JSON_ARRAY({server}))"
             " FROM nova.services s LEFT JOIN nova.instances i ON i.host = s.host AND i.deleted = 0"
             f" WHERE {_IS_COMPUTE} AND s.host IN {sql_list(nodes)} ORDER BY s.host, i.project_id, i.id")

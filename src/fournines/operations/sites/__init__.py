@@ -1,0 +1,1 @@
+"""Change which of a cloud's two sites is the primary."""
