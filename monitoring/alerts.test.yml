@@ -272,3 +272,33 @@ tests:
             exp_annotations:
               summary: "demo: no recent poll has ended"
               description: The metrics are old or missing. Check whether fournines verify finishes.
+
+  - name: the standby falls behind
+    interval: 1m
+    input_series:
+      - series: 'fournines_standby_lag_seconds{cluster="demo",part="disks"}'
+        values: 40+60x20
+      - series: 'fournines_standby_lag_seconds{cluster="demo",part="control-plane"}'
+        values: 40x20
+      - series: 'fournines_standby_max_lag_seconds{cluster="demo",part="disks"}'
+        values: 60x20
+      - series: 'fournines_standby_max_lag_seconds{cluster="demo",part="control-plane"}'
+        values: 60x20
+      - series: 'fournines_standby_not_covered{cluster="demo",name="vms/a_disk"}'
+        values: 1x20
+    alert_rule_test:
+      - {alertname: FourninesStandbyLags, eval_time: 5m, exp_alerts: []}
+      - alertname: FourninesStandbyLags
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {cluster: demo, part: disks, severity: warning}
+            exp_annotations:
+              summary: "demo: the standby's copy of the disks lags by 400 s"
+              description: Run fournines status, and fournines verify FILE:standby. Check the link between the sites.
+      - alertname: FourninesStandbyLacksData
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {cluster: demo, name: vms/a_disk, severity: warning}
+            exp_annotations:
+              summary: "demo: the standby has no copy of vms/a_disk"
+              description: Run fournines status for the reason.

@@ -53,6 +53,22 @@ groups:
             Its compute {{ $labels.node }} is dead or out for repair. Run fournines node evacuate {{ $labels.node }}.
             If that has left it there, fournines status has the reason.
 
+      - alert: FourninesStandbyLags
+        expr: fournines_standby_lag_seconds > fournines_standby_max_lag_seconds
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.cluster }}: the standby's copy of the {{ $labels.part }} lags by {{ $value }} s"
+          description: Run fournines status, and fournines verify FILE:standby. Check the link between the sites.
+
+      - alert: FourninesStandbyLacksData
+        expr: fournines_standby_not_covered
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.cluster }}: the standby has no copy of {{ $labels.name }}"
+          description: Run fournines status for the reason.
+
       # A layer whose members are all healthy never had any tolerance, so it is left out.
       - alert: FourninesRedundancyLost
         expr: fournines_layer_failure_tolerance == 0 and ignoring (node) fournines_member_healthy == 0

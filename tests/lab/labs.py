@@ -158,6 +158,9 @@ LABS: Mapping[str, Recipe] = {
 layers:
 """, "backup: false": "backup: {keep: 2}"}),
     "cloud": _cloud(RELEASES[0]),
+    # It is named as the lab cloud, so that with KEEP_LAB it can be grown from that one.
+    "two-sites": Recipe(_CLOUD, {"cluster: cloud": "cluster: cloudtest",
+                                 "\nlayers:\n": f"\n{(OWN_FILES / 'second_site.txt').read_text()}layers:\n"}),
     "cloud-2026.1": _cloud("2026.1"),
     "optional-services": Recipe(_CLOUD, {
         "cluster: cloud": "cluster: optionaltest", **WITHOUT_CEPH,

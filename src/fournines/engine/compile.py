@@ -122,11 +122,10 @@ def exchange(cluster: Cluster, timers: Timers, layers: Sequence[Layer]) -> Excha
         before_pacemaker=tuple(name for answer in answers for name in answer.before_pacemaker),
         rbd_clients=tuple(item for answer in answers for item in answer.rbd_clients),
         metrics_endpoints=tuple(item for answer in answers for item in answer.metrics_endpoints))
-    of_sites = {name: exchange(each, timers, layers)
-                for name, each in (cluster.sites.clusters.items() if cluster.sites else ())}
-    if cluster.sites is not None and cluster.is_standby:   # it needs the primary's pools
-        clients = (replace(each, nodes=()) for each in of_sites[cluster.sites.primary].rbd_clients)
-        merged = replace(merged, rbd_clients=(*merged.rbd_clients, *clients))
+    if cluster.sites is not None and cluster.is_standby:   # it has the pools and secrets of a primary
+        promoted = exchange(replace(cluster.sites, primary=cluster.sites.own).cluster_of(cluster.sites.own),
+                            timers, layers)
+        merged = replace(merged, rbd_clients=promoted.rbd_clients, secrets=promoted.secrets)
     more = [need for layer in chosen(cluster, layers) if layer.secrets
             for need in layer.secrets(cluster, merged)]
     ports = [port for layer in chosen(cluster, layers) if layer.ports
@@ -134,10 +133,10 @@ def exchange(cluster: Cluster, timers: Timers, layers: Sequence[Layer]) -> Excha
     datasets = [dataset for layer in chosen(cluster, layers) if layer.datasets
                 for dataset in layer.datasets(cluster, merged)]
     secrets = dict.fromkeys((*merged.secrets, *more, *config.secrets(cluster)))
-    # One store serves both sites, so that either's backups and rotations cover the other's secrets.
-    named = {need.name for need in secrets}
-    secrets |= dict.fromkeys(need for each in of_sites.values() for need in each.secrets
-                             if need.name not in named)
+    if cluster.sites is not None:   # one store serves both, so that backups and rotations cover the other's
+        named = {need.name for need in secrets}
+        of_other = exchange(cluster.sites.clusters[cluster.sites.other], timers, layers).secrets
+        secrets |= dict.fromkeys(need for need in of_other if need.name not in named)
     return replace(merged, secrets=tuple(secrets), ports=tuple(ports), datasets=tuple(datasets))
 
 

@@ -48,9 +48,9 @@ class Cluster:
             agent.answer(member)
         self.member = "ctl1"
 
-    def refusal(self, target: str, at_most: int = 1) -> str:
+    def refusal(self, target: str, at_most: int = 1, racks: str = "") -> str:
         """What ``status`` is told after an attempt to fence."""
-        code = agent.act({"action": "off", "nodename": target, "at_most": str(at_most)})
+        code = agent.act({"action": "off", "nodename": target, "at_most": str(at_most), "racks": racks})
         reason = remote_bans.with_refusals({target: {"state": "unclean"}})[target]["refusal"]
         assert code == bool(reason)
         return reason
@@ -95,6 +95,18 @@ def test_too_many_lost_computes_are_not_fenced_even_if_they_return_one_by_one(cl
     assert "less than 60 s ago" in cluster.refusal("cmp2")
     cluster.now += agent.SETTLE_S
     assert cluster.refusal("cmp2") == ""
+
+
+def test_the_computes_of_one_rack_are_fenced_together_and_no_others(cluster):
+    cluster.computes = cluster.in_service = {"cmp1", "cmp2", "cmp3", "cmp4"}
+    racks = "cmp1,cmp2 cmp3,cmp4"
+    cluster.cut("cmp1", "cmp2")
+    assert cluster.refusal("cmp1", racks=racks) == cluster.refusal("cmp2", racks=racks) == ""
+    assert "it still answers" in cluster.refusal("cmp3", racks=racks)
+    cluster.cut("cmp1", "cmp2", "ctl3")   # a member that reaches nothing: the fault may be anywhere
+    assert "2 computes are lost at once" in cluster.refusal("cmp1", racks=racks)
+    cluster.cut("cmp1", "cmp3")
+    assert "2 computes are lost at once" in cluster.refusal("cmp1", racks=racks)
 
 
 def test_fenced_and_drained_computes_neither_count_as_lost_nor_take_instances(cluster):
