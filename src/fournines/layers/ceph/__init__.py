@@ -48,7 +48,6 @@ from fournines.layers.common.lifecycle import (
 )
 
 _LAB_DISK_MIB = 10 << 10
-_CHECK = "ceph: check for another cluster"
 
 
 def _spec(cluster: Cluster) -> CephSpec:
@@ -105,11 +104,11 @@ def contribute(site: Site) -> Contribution:
         directories={name: artifacts.directories(ceph, name) for name in names},
         files={node.name: (*artifacts.files(site, ceph, node), *dict.fromkeys(keyrings.get(node.name, ())))
                for node in nodes},
-        checks=(precondition(_CHECK, names, existing_data.no_other_cluster(ceph.fsid),
+        checks=(precondition(existing_data.CHECK, names, existing_data.no_other_cluster(ceph.fsid),
                              why="its ceph.conf and keyrings would be replaced",
                              refusal="to use that cluster, write external: under ceph. Otherwise remove the "
                                      "node from that cluster and move those paths away"),
-                *trees.steps(ceph, site.cluster.specs.host.mirror, _CHECK)),
+                *trees.steps(ceph, site.cluster.specs.host.mirror, existing_data.CHECK)),
         services=procedures.services(ceph, (lost_osds.RECOVERED,) if joining else ()),
         steps=(*procedures.monitor_steps(site.cluster, ceph),
                *procedures.daemon_steps(ceph, keyring, has_users), *procedures.pool_steps(ceph, pools),

@@ -13,7 +13,7 @@ from fournines.blueprint.requests import FileFacts, Run, WriteFile
 from fournines.blueprint.snapshot import Probe
 from fournines.blueprint.steps import On, Step
 from fournines.layers.ceph import artifacts, health, keys, procedures
-from fournines.layers.ceph.existing_data import HAS_STORE
+from fournines.layers.ceph.existing_data import CHECK, HAS_STORE
 from fournines.layers.ceph.procedures import COMMAND_S
 from fournines.layers.ceph.topology import Topology
 from fournines.layers.ceph.users import ADMIN, User
@@ -51,7 +51,8 @@ def catch_up(site: Site, ceph: Topology) -> Contribution:
     return Contribution(probes=(probe,), checks=(Step(
         "ceph: take the administrator's key that the other site has", On.EACH,
         dict.fromkeys(ceph.monitors, (WriteFile.of(with_caps), switch, WriteFile.of(of_tools))),
-        "both sites use one secret store", unless=Either((Not(HAS_STORE), is_current))),))
+        "both sites use one secret store", unless=Either((Not(HAS_STORE), is_current)),
+        needs=(CHECK,)),))
 
 
 def renew_built_in(ceph: Topology) -> Work:

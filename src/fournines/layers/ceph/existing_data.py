@@ -11,7 +11,7 @@ from fournines.blueprint.predicate import Fact, Predicate
 from fournines.blueprint.requests import Run
 from fournines.blueprint.snapshot import Probe
 
-DATA = "ceph.data"
+DATA, CHECK = "ceph.data", "ceph: check for another cluster"
 CONFIG, MONITOR, OSD, CEPHADM = "configuration", "monitor", "OSD", "cephadm"
 HAS_STORE = Fact(DATA, "has_monitor_store")
 
