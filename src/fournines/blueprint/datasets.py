@@ -40,6 +40,8 @@ class Dataset:
     """Reads the file, if ``load`` would accept one that is cut short."""
     bulk: bool = False
     """It can be far larger than the rest, so the operator may leave it out."""
+    changes_rarely: bool = False
+    """Only operators change what is loaded from it, so the standby site's frequent copies reuse a dump."""
     active_passive: bool = False
     """Only the node that runs its service is ready."""
 

@@ -90,7 +90,8 @@ def _nodes(site: Site) -> tuple[str, ...]:
 
 def _settings(site: Site, spec: BackupSpec, node: str) -> tuple[NodeFile, ...]:
     datasets = [{"name": each.name, "title": each.title, "ready": each.ready, "dump": each.dump,
-                 "harmless": each.harmless, "active_passive": each.active_passive}
+                 "harmless": each.harmless, "active_passive": each.active_passive,
+                 "changes_rarely": each.changes_rarely}
                 for each in contents.chosen(site, images=spec.images)]
     operator = json.loads(site.secrets.get(contents.OPERATOR_FILES, "{}"))
     key = NodeFile(SIGNING_KEY, operator.pop("signing_key", "").encode(), 0o600, secret=True)

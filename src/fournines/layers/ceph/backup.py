@@ -42,7 +42,7 @@ def datasets(cluster: Cluster, requests: Exchange) -> tuple[Dataset, ...]:
         ready=("ceph", "--connect-timeout=20", "fsid"), dump=("ceph", "auth", "export"),
         load=pipeline('umask 077; cat >"$1"', RESTORED_USERS),
         traces=("/var/lib/ceph/mon", "-name", "store.db"), before=(procedures.BOOTSTRAP,),
-        edit=partial(added_by_operator, ours)),)
+        edit=partial(added_by_operator, ours), changes_rarely=True),)
 
 
 def added_by_operator(ours: Collection[str], keyring: bytes) -> bytes:

@@ -31,7 +31,7 @@ def datasets(cluster: Cluster, requests: Exchange) -> tuple[Dataset, ...]:
         dump=("rabbitmqctl", "--quiet", "export_definitions", "-"),
         load=pipeline(_LOAD),
         traces=(DATADIR, "-type", "d", "(", "-path", "*/queues/*", "-o", "-path", "*/quorum/*/*", ")"),
-        edit=partial(added_by_operator, users, hosts),
+        edit=partial(added_by_operator, users, hosts), changes_rarely=True,
         active_passive=cluster.pattern("messaging") == "active-passive"),)
 
 

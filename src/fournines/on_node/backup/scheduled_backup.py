@@ -16,7 +16,7 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import IO, Any
@@ -27,6 +27,7 @@ from fournines.on_node.backup.archive_writer import ArchiveWriter, file_name
 from fournines.on_node.lib import commands, files
 
 NETWORK_FILE_SYSTEMS = ("nfs", "nfs4", "cifs", "smb3", "ceph", "fuse.ceph-fuse", "fuse.sshfs")
+REUSED, REUSE_S = Path("/run/fournines/reused-dumps"), 3600
 
 
 def sign(sums: bytes, key: str) -> bytes:
@@ -41,6 +42,13 @@ def sign(sums: bytes, key: str) -> bytes:
     return done.stdout
 
 
+def read(dataset: dict[str, Any], sink: Callable[[bytes], object]) -> None:
+    """Dump one dataset."""
+    if problem := (data_command.run(dataset["ready"], "", len)
+                   or data_command.run(dataset["dump"], dataset["harmless"], sink)):
+        raise Failed(f"cannot read {dataset['title']}: {problem}")
+
+
 def dump(settings: dict[str, Any], into: IO[bytes], at_s: float) -> None:
     """Write the plain text of the archive."""
     def write(data: bytes) -> None:
@@ -52,9 +60,7 @@ def dump(settings: dict[str, Any], into: IO[bytes], at_s: float) -> None:
     archive = ArchiveWriter(write, {**settings["description"], **operator["description"]}, files, at_s)
     for each in settings["datasets"]:
         archive.begin(each["name"])
-        if problem := (data_command.run(each["ready"], "", len)
-                       or data_command.run(each["dump"], each["harmless"], archive.add)):
-            raise Failed(f"cannot read {each['title']}: {problem}")
+        read(each, archive.add)
         archive.end()
     archive.finish(lambda sums: sign(sums, settings["signing_key"]))
 
@@ -99,6 +105,22 @@ def is_remote(directory: Path) -> bool:
     return bool(kinds) and kinds[-1] in NETWORK_FILE_SYSTEMS
 
 
+def reusing_dumps(settings: dict[str, Any]) -> dict[str, Any]:
+    """With the data that change rarely read from files, which are renewed here. RabbitMQ's tools would
+    otherwise take most of a backup's time."""
+    datasets = []
+    for each in settings["datasets"]:
+        path = REUSED / each["name"]
+        is_recent = path.exists() and 0 <= time.time() - path.stat().st_mtime < REUSE_S
+        if each["changes_rarely"] and not is_recent:
+            REUSED.mkdir(0o700, parents=True, exist_ok=True)
+            with files.replacing(path, 0o600, sync=False) as file:
+                read(each, file.write)
+        datasets.append({**each, "ready": ["true"], "dump": ["cat", str(path)], "harmless": ""}
+                        if each["changes_rarely"] else each)
+    return {**settings, "datasets": datasets}
+
+
 def for_this_node(settings: dict[str, Any]) -> dict[str, Any] | None:
     """The node that runs the first active-passive service takes the backup, and the others get None.
 
@@ -141,7 +163,7 @@ if __name__ == "__main__":
         own = for_this_node(json.loads(Path(sys.argv[1]).read_bytes()))
         if own and sys.argv[2:]:
             only = Path(sys.argv[2])
-            write_archive({**own, "directory": only.parent}, only, time.time())
+            write_archive({**reusing_dumps(own), "directory": only.parent}, only, time.time())
         elif own:
             back_up(own, time.time())
     except (Failed, OSError) as error:
