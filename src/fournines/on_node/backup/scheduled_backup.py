@@ -114,8 +114,12 @@ def reusing_dumps(settings: dict[str, Any]) -> dict[str, Any]:
         is_recent = path.exists() and 0 <= time.time() - path.stat().st_mtime < REUSE_S
         if each["changes_rarely"] and not is_recent:
             REUSED.mkdir(0o700, parents=True, exist_ok=True)
-            with files.replacing(path, 0o600, sync=False) as file:
-                read(each, file.write)
+            try:
+                with files.replacing(path, 0o600, sync=False) as file:
+                    read(each, file.write)
+            except Failed:
+                if not path.exists():   # an older one is better than no copy of the databases
+                    raise
         datasets.append({**each, "ready": ["true"], "dump": ["cat", str(path)], "harmless": ""}
                         if each["changes_rarely"] else each)
     return {**settings, "datasets": datasets}

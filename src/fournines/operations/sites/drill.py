@@ -17,9 +17,10 @@ from fournines.blueprint.requests import Run
 from fournines.drills.model.tenant import TenantOptions, TenantPath, TenantSettings
 from fournines.drills.observe import instance_hosts
 from fournines.drills.observe.environment import Machine
+from fournines.engine.observe import observe
 from fournines.errors import DrillError, Refused
-from fournines.on_node.ceph.site_record import GATE_UNIT
-from fournines.operations import inspecting
+from fournines.layers.ceph import standby, topology
+from fournines.on_node.ceph.site_record import CONTROL_PLANE, DISKS, GATE_UNIT
 from fournines.operations.connection import Via, connected
 from fournines.operations.context import Notify, Opened, ignore
 from fournines.operations.drill.drill_environment import accounts_of, environment_of
@@ -65,7 +66,7 @@ class SiteResult:
 def site_drill(opened: Opened, run: Callable[[Opened, Operation], int], *, planned: bool = False,
                on_notice: Notify = ignore) -> SiteResult:
     """``run`` carries out an operation, and returns its exit code. The sites end with their roles swapped."""
-    primary, standby = opened.at_site("primary"), opened.at_site("standby")
+    primary = opened.at_site("primary")
     assert primary.cluster.sites is not None
     sites = primary.cluster.sites
     location = primary.locate(Via.AUTO)
@@ -81,15 +82,16 @@ def site_drill(opened: Opened, run: Callable[[Opened, Operation], int], *, plann
         credential = {key: _await(created, "id", BACK_S)[key] for key in ("id", "secret")}
     machines = location.machines(primary.cluster).controls
     with _client(primary, "write", tenant) as written, \
-            _client(standby.at_site(sites.other, primary=sites.other), "return", tenant, credential) as back:
+            _client(opened.at_site(sites.other, primary=sites.other), "return", tenant, credential) as back:
         first_s = _await(written, "written", BACK_S)["at_s"]
-        _await_copy(primary, first_s, on_notice)
+        on_notice("writing, and waiting until the standby has the instance")
+        asyncio.run(_await_copy(primary, first_s, sites.max_lag_s))
         if planned:
             operations = switch(opened, sites.other)
         else:
             on_notice(f"power off: every node of the {sites.own} site")
             asyncio.run(_switch_off(machines))
-            operations = [(standby, promote()), (primary, demote())]
+            operations = [(opened.at_site("standby"), promote()), (primary, demote())]
         for site, operation in operations[:-1]:
             carry_out(site, operation)
         api, disks = _await(back, "api", BACK_S), _await(back, "volume", BACK_S)
@@ -145,17 +147,19 @@ def _await(printed: Sequence[Mapping[str, Any]], key: str, within_s: float) -> M
     return found[0]
 
 
-def _await_copy(primary: Opened, since_s: float, on_notice: Notify) -> None:
-    """Until the standby has the first write. The drill's resources are new, and no copy has them at once."""
-    on_notice("writing, and waiting until the standby has the instance")
-    while True:
-        asked_s, copies = time.monotonic(), inspecting.status(primary).standby
-        if all(each.lag_s is not None and each.lag_s <= min(each.max_lag_s, asked_s - since_s)
-               and not any("/" in name for name in each.not_covered) for each in copies):
-            return
-        if asked_s > since_s + COPIED_S:
-            raise Refused(f"the standby has not caught up within {COPIED_S:g} s", hint="see fournines status")
-        time.sleep(POLL_S)
+async def _await_copy(primary: Opened, since_s: float, max_lag_s: float) -> None:
+    """Until the standby has the first write, and the records of the drill's resources, which may be new."""
+    probe = standby.report_probe(topology.monitors(primary.cluster)[:1])
+    async with connected(primary.locate(), primary.cluster) as nodes:
+        while (elapsed_s := time.monotonic() - since_s) < COPIED_S:
+            report = (await observe(nodes, (probe,))).first(probe.name)
+            if isinstance(report, dict) and not standby.not_covered(report):
+                limits_s = {DISKS: min(elapsed_s, max_lag_s), CONTROL_PLANE: elapsed_s}
+                lags_s = {part: standby.lag_s(report, part) for part in limits_s}
+                if all(lag_s is not None and lag_s <= limits_s[part] for part, lag_s in lags_s.items()):
+                    return
+            await asyncio.sleep(POLL_S)
+    raise Refused(f"the standby has not caught up within {COPIED_S:g} s", hint="see fournines status")
 
 
 async def _switch_off(machines: Mapping[str, Machine]) -> None:
