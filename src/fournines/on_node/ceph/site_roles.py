@@ -15,6 +15,7 @@
 from __future__ import annotations
 
 import json
+import re
 import sys
 import time
 from collections.abc import Callable, Sequence
@@ -25,6 +26,7 @@ from typing import Any
 from fournines.on_node.ceph import site_images, site_record
 from fournines.on_node.ceph.site_images import Name, for_each, opened
 from fournines.on_node.ceph.site_record import POOL, PRIMARY, USER, Record, Settings, connected, library
+from fournines.on_node.lib import commands
 from fournines.on_node.lib.errors import Refused, reported
 
 POLL_S = 2.0
@@ -133,6 +135,16 @@ def _discard(ceph: Any, name: Name) -> None:
         library("rbd").RBD().trash_move(ioctx, name.image, TRASH_S)
 
 
+def _blocklist_mirror_daemons(ceph: Any, settings: Settings) -> None:
+    """They are killed if their peer is lost. Each promotion would wait a minute for their watches to end."""
+    for pool in settings.pools:
+        watchers = commands.run("rados", "--pool", pool, "listwatchers", "rbd_mirroring", check=False)
+        for address in set(re.findall(r"watcher=(\S+/[1-9]\d*) ", watchers)):
+            request = {"prefix": "osd blocklist", "blocklistop": "add", "addr": address}
+            ceph.mon_command(json.dumps(request), b"")
+    ceph.wait_for_latest_osdmap()
+
+
 def promote(ceph: Any, settings: Settings) -> None:
     """Ceph rolls an image back to its last whole snapshot. One without any is of no use."""
     def one(name: Name) -> None:
@@ -143,6 +155,7 @@ def promote(ceph: Any, settings: Settings) -> None:
                 return
         _discard(ceph, name)
 
+    _blocklist_mirror_daemons(ceph, settings)
     _on_all(site_images.names(ceph, settings.pools), one)
 
 
@@ -186,7 +199,7 @@ def listing(ceph: Any, settings: Settings) -> dict[str, object]:
 def main(command: str, *arguments: str) -> None:
     settings = Settings.load()
     with connected(user="admin") as ceph:
-        commands: dict[str, Callable[[], object]] = {
+        by_name: dict[str, Callable[[], object]] = {
             "is-paired": lambda: sys.exit(not is_paired(ceph, settings)),
             "pair": lambda: pair(ceph, settings, *arguments),
             "unpair": lambda: unpair(ceph, settings),
@@ -196,7 +209,7 @@ def main(command: str, *arguments: str) -> None:
             "follow": lambda: follow(ceph, settings),
             "forget-copy": lambda: forget_copy(ceph),
             "list": lambda: print(json.dumps(listing(ceph, settings)))}
-        commands[command]()
+        by_name[command]()
 
 
 if __name__ == "__main__":
