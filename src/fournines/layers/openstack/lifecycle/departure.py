@@ -85,19 +85,18 @@ def forget(site: Site, departure: Departure) -> Work:
 
 
 def _settle(site: Site, departure: Departure) -> Work:
-    controllers, work = departure.split(departure.before.controllers), Work()
-    if not watchdog.is_installed(site.cluster):
-        return work
-    for name in controllers.names:
-        requests = [watchdog.settle_request(name)]
-        if not departure.returns and watchdog.runs_unit(site.cluster, VOLUME_UNIT):
-            adopt = _ADOPT_VOLUMES.format(host=name, staying=sql_list(controllers.staying))
-            requests.append(facts.sql(adopt))
-        work = work.then(Work((Step(
-            f"api: settle the work of {name}", On.FIRST, dict.fromkeys(controllers.staying, tuple(requests)),
-            "what its daemons were working on would stay in a transitional state",
-            only_if=Answers(facts.PROBE), refusal="the database does not answer; see fournines status"),)))
-    return work
+    controllers = departure.split(departure.before.controllers)
+    if not controllers.names or not watchdog.is_installed(site.cluster):
+        return Work()
+    requests = [watchdog.settle_request(controllers.names)]
+    if not departure.returns and watchdog.runs_unit(site.cluster, VOLUME_UNIT):
+        requests += [facts.sql(_ADOPT_VOLUMES.format(host=name, staying=sql_list(controllers.staying)))
+                     for name in controllers.names]
+    return Work((Step(
+        f"api: settle the work of {name_list(controllers.names)}", On.FIRST,
+        dict.fromkeys(controllers.staying, tuple(requests)),
+        "what the daemons were working on would stay in a transitional state",
+        only_if=Answers(facts.PROBE), refusal="the database does not answer; see fournines status"),))
 
 
 def _delete_records(site: Site, departure: Departure) -> Work:

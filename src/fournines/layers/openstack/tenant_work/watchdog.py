@@ -165,6 +165,8 @@ def contribute(site: Site) -> Contribution:
                               Severity.WARNING),))
 
 
-def settle_request(host: str) -> Run:
-    """Settle a departed controller's work. A cluster that an earlier version applied has no watchdog."""
-    return Run(("sh", "-c", 'test ! -e "$0" || exec "$0" "$@"', SCRIPT, SETTINGS, host), timeout_s=_SETTLE_S)
+def settle_request(hosts: tuple[str, ...]) -> Run:
+    """Settle the work of departed controllers, side by side, because each takes 90 s. A cluster that an
+    earlier version applied has no watchdog."""
+    return Run(("sh", "-c", 'test ! -e "$0" || exec xargs -n 1 -P 0 "$0" "$1"', SCRIPT, SETTINGS),
+               stdin=" ".join(hosts), timeout_s=_SETTLE_S)
