@@ -95,15 +95,17 @@ def site_drill(opened: Opened, run: Callable[[Opened, Operation], int], *, plann
         for site, operation in operations[:-1]:
             carry_out(site, operation)
         api, disks = _await(back, "api", BACK_S), _await(back, "volume", BACK_S)
-    on_notice(f"the instance is back; checking that the {sites.own} site serves nothing")
-    running = asyncio.run(_after_return(primary, machines, tenant))
-    carry_out(*operations[-1])
     acknowledged, last_s = {each["written"]: each["at_s"] for each in written}, written[-1]["at_s"]
     newest = max(acknowledged)
     lost_s = {name: last_s - acknowledged.get(min(disks[name], newest), first_s)
               for name in ("root_disk", "volume")}
-    return SiteResult(planned, sites.max_lag_s, api["at_s"] - last_s, disks["at_s"] - last_s, lost_s,
-                      len(acknowledged), running)
+    api_s, instance_s = api["at_s"] - last_s, disks["at_s"] - last_s
+    on_notice(f"the APIs were back after {api_s:.0f} s, and the instance after {instance_s:.0f} s, without "
+              f"{max(lost_s.values()):.0f} s of writes; checking that the {sites.own} site serves nothing")
+    running = asyncio.run(_after_return(primary, machines, tenant))
+    on_notice(f"at the {sites.own} site runs: {', '.join(running) or 'nothing but Ceph'}")
+    carry_out(*operations[-1])
+    return SiteResult(planned, sites.max_lag_s, api_s, instance_s, lost_s, len(acknowledged), running)
 
 
 async def _prepare(primary: Opened, on_notice: Notify) -> TenantSettings:

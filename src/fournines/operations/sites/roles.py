@@ -19,6 +19,8 @@ from fournines.operations.context import Opened
 from fournines.operations.operation import Context
 from fournines.operations.record import primary_site
 
+_ANSWER_S = 120.0   # a busy site must not pass for a lost one, to which no connection succeeds at all
+
 
 @dataclass(frozen=True, slots=True)
 class OtherSite:
@@ -55,7 +57,7 @@ async def other_site(context: Context) -> OtherSite:
     opened = context.opened.at_site(sites_of(context).other)
     location = opened.locate(context.location.via, getattr(context.location, "ssh_config", None))
     async with connected(location, opened.cluster) as nodes:
-        seen = await observe_twice(nodes, (os_release.probe(tuple(nodes)),))
+        seen = await observe_twice(nodes, (os_release.probe(tuple(nodes)),), timeout_s=_ANSWER_S)
         controllers = [node.name for node in opened.cluster.controllers]
         is_lost = set(controllers) <= set(seen.gone)
         record = None if is_lost else await primary_site.read(opened.cluster, nodes)
