@@ -96,7 +96,7 @@ def _small_cloud(archive: Archive, directory: Path) -> Opened:
     nodes: list[dict[str, object]] = [{"name": f"rehearsal{number}", "management": f"192.168.252.{number}"}
                                       for number in (1, 2, 3)]
     networks: dict[str, object] = {"management": {"cidr": "192.168.252.0/24"}}
-    layers: dict[str, object] = {"firewall": False, "backup": False, "monitoring": False,
+    layers: dict[str, object] = {"firewall": False, "backup": False,
                                  "api": {"services": services, "workers": 1}}
     if "ovn-northbound.db.gz" in header.datasets:
         networks |= {"tunnel": {"cidr": "192.168.253.0/24"},
