@@ -145,7 +145,9 @@ def _kind(field: Schema) -> str:
         case {"pattern": str(pattern)}:
             return _IN_WORDS[pattern]
         case {"type": "array", "items": dict(items)}:
-            return f"list: {_kind(items)}"
+            return f"list: {_kind(items)}" if items else "as at the top level"
+        case {"additionalProperties": True}:
+            return "as at the top level"
         case {"patternProperties": {notation.LABEL_PATTERN: dict(value)}}:
             return f"name: {_kind(value)}"
         case {"patternProperties": {notation.RULE_PATTERN: dict(value)}}:

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import gzip
+from types import SimpleNamespace
 
 import pytest
 
 from fournines.blueprint.snapshot import Snapshot
 from fournines.layers.backup.rehearsals import PROBE, LastPassed, Rehearsals
 from fournines.layers.mariadb.backup import is_complete
+from fournines.operations.backup import rehearsing
 
 ROWS = b"".join(b"INSERT INTO t VALUES (%d);\n" % number ** 5 for number in range(5000))
 DUMP = ROWS + b"\0" * (3 << 20) + b"\n-- Dump completed on 2027-01-09 12:00:00\n"
@@ -39,3 +41,13 @@ def test_the_latest_rehearsal_on_any_controller_counts(days, holds, because):
               for number, pair in enumerate(days)}
     found = LastPassed(tuple(values)).evaluate(Snapshot(values, {}), "")
     assert (found.truth, found.because) == (holds, because)
+
+
+@pytest.mark.parametrize(("services", "datasets"), [
+    (("keystone", "placement"), ()),
+    ((*rehearsing.STARTED, "heat"), ("ovn-northbound.db.gz",))])
+def test_the_lab_of_a_rehearsal_is_a_valid_cluster(services, datasets, tmp_path):
+    header = SimpleNamespace(cluster="c" * 32, release="2026.1", services=services, datasets=datasets,
+                             secret_store="store")
+    opened = rehearsing._small_cloud(SimpleNamespace(header=header, files={"store": b""}), tmp_path)
+    assert set(opened.cluster.specs.api.services) == set(services) - {"heat"}

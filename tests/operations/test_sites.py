@@ -16,7 +16,7 @@ from fournines.on_node.ceph.site_record import HAS_STANDBY, PRIMARY, SUPERSEDED,
 from fournines.on_node.lib import errors
 from fournines.operations.connection import Machines
 from fournines.operations.record import primary_site
-from fournines.operations.sites import losses, primary_off
+from fournines.operations.sites import drill, losses, primary_off
 from fournines.operations.sites.roles import OtherSite
 from two_sites import CLOUD, SECTION, two_sites
 
@@ -140,3 +140,10 @@ def test_a_lost_standby_holds_up_only_a_site_that_was_off_as_a_whole(decide):
     for cephs in (has_standby, {}):
         with pytest.raises(errors.Refused, match="timed out"):
             decide(Record("first"), cephs)
+
+
+@pytest.mark.parametrize(("on_disk", "lost_s"), [(13, 0), (12, 0), (11, 2), (10, 3), (4, 3)])
+def test_the_drill_counts_from_the_newest_write_on_a_disk(on_disk, lost_s):
+    """13 was written but not acknowledged, and 4 is from an earlier drill."""
+    written = [{"written": value, "at_s": at_s} for value, at_s in ((10, 100), (11, 101), (12, 103))]
+    assert drill.lost_s(written, {"root_disk": on_disk, "volume": 12}) == {"root_disk": lost_s, "volume": 0}

@@ -51,7 +51,7 @@ def merged(whole, part, key=""):
     if part == "...":
         return whole or "lab"
     if key == "nodes" and isinstance(part, list):
-        by_name = {node["name"].partition(".")[0]: node for node in whole}
+        by_name = {node["name"].partition(".")[0]: node for node in whole or ()}
         for node in part:
             by_name[node["name"]] = {**by_name.get(node["name"], {}), **node}
         return list(by_name.values())

@@ -166,7 +166,7 @@ def test_a_restore_takes_no_backup_before_it_has_finished(tmp_path):
     opened = scheduled(tmp_path, example="cloud")
     context = Context(opened, {})
     for partial in (restoring.up_to(restoring.held_back(context.site), context.blueprint),
-                    restoring._starting(context.site, context.blueprint)):
+                    restoring._starting(context.site, True, context.blueprint)):
         assert schedule.FIRST not in {*partial.needs, *chain(*partial.needs.values())}
     assert [stage.title for stage in restoring._afterwards(context)] == [schedule.FIRST]
 

@@ -8,7 +8,7 @@ import subprocess
 import sys
 import threading
 import time
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import asdict, dataclass
 from typing import Any
@@ -30,6 +30,8 @@ from fournines.operations.sites.promoting import promote
 from fournines.operations.sites.switching import switch
 from fournines.transport.node import try_run
 
+Line = Mapping[str, Any]
+"""What ``across_sites.py`` prints."""
 COPIED_S, BACK_S, POLL_S = 900.0, 600.0, 5.0
 _ONLY_THE_INSTANCE = TenantOptions(skip=frozenset(TenantPath) - {TenantPath.FLOATING_IP, TenantPath.VOLUME})
 _RUNNING_BEHIND_GATE = Run(("sh", "-c", """systemctl is-system-running --wait >/dev/null
@@ -81,8 +83,10 @@ def site_drill(opened: Opened, run: Callable[[Opened, Operation], int], *, plann
     with _client(primary, "credential", tenant) as created:
         credential = {key: _await(created, "id", BACK_S)[key] for key in ("id", "secret")}
     machines = location.machines(primary.cluster).controls
+    successor = opened.at_site(sites.other, primary=sites.other)
     with _client(primary, "write", tenant) as written, \
-            _client(opened.at_site(sites.other, primary=sites.other), "return", tenant, credential) as back:
+            _client(successor, "return", tenant, credential,
+                    lambda found: on_notice(_progress(written, found))) as back:
         first_s = _await(written, "written", BACK_S)["at_s"]
         on_notice("writing, and waiting until the standby has the instance")
         asyncio.run(_await_copy(primary, first_s, sites.max_lag_s))
@@ -95,17 +99,30 @@ def site_drill(opened: Opened, run: Callable[[Opened, Operation], int], *, plann
         for site, operation in operations[:-1]:
             carry_out(site, operation)
         api, disks = _await(back, "api", BACK_S), _await(back, "volume", BACK_S)
-    acknowledged, last_s = {each["written"]: each["at_s"] for each in written}, written[-1]["at_s"]
-    newest = max(acknowledged)
-    lost_s = {name: last_s - acknowledged.get(min(disks[name], newest), first_s)
-              for name in ("root_disk", "volume")}
-    api_s, instance_s = api["at_s"] - last_s, disks["at_s"] - last_s
-    on_notice(f"the APIs were back after {api_s:.0f} s, and the instance after {instance_s:.0f} s, without "
-              f"{max(lost_s.values()):.0f} s of writes; checking that the {sites.own} site serves nothing")
+    on_notice(f"checking that the {sites.own} site serves nothing")
     running = asyncio.run(_after_return(primary, machines, tenant))
     on_notice(f"at the {sites.own} site runs: {', '.join(running) or 'nothing but Ceph'}")
     carry_out(*operations[-1])
-    return SiteResult(planned, sites.max_lag_s, api_s, instance_s, lost_s, len(acknowledged), running)
+    last_s = written[-1]["at_s"]
+    return SiteResult(planned, sites.max_lag_s, api["at_s"] - last_s, disks["at_s"] - last_s,
+                      lost_s(written, disks), len(written), running)
+
+
+def lost_s(written: Sequence[Line], disks: Line) -> dict[str, float]:
+    """By disk: the time from the newest write that it has to the last one that was acknowledged."""
+    lost = {}
+    for name in ("root_disk", "volume"):
+        kept = [each for each in written if each["written"] <= disks[name]] or written[:1]
+        lost[name] = written[-1]["at_s"] - kept[-1]["at_s"]
+    return lost
+
+
+def _progress(written: Sequence[Line], found: Line) -> str:
+    """A figure is printed at once, because a later stage may fail."""
+    after = f"{found['at_s'] - written[-1]['at_s']:.0f} s after the last write"
+    if "api" in found:
+        return f"the APIs are back, {after}"
+    return f"the instance is back, {after}, and lacks {max(lost_s(written, found).values()):.0f} s of writes"
 
 
 async def _prepare(primary: Opened, on_notice: Notify) -> TenantSettings:
@@ -118,19 +135,25 @@ async def _prepare(primary: Opened, on_notice: Notify) -> TenantSettings:
 
 
 @contextmanager
-def _client(site: Opened, command: str, tenant: TenantSettings,
-            credential: Mapping[str, str] | None = None) -> Iterator[list[dict[str, Any]]]:
+def _client(site: Opened, command: str, tenant: TenantSettings, credential: Mapping[str, str] | None = None,
+            on_line: Callable[[Line], None] = ignore) -> Iterator[list[Line]]:
     """Runs ``across_sites.py`` in that site's network. The list grows with what it prints."""
     account, _ = accounts_of(site, site.secrets(site.store()))
     given = {"account": asdict(account), "tenant": asdict(tenant), "credential": credential}
     argv = (*site.locate().client_prefix(site.cluster), sys.executable, "-m",
             "fournines.drills.clients.across_sites", command)
-    printed: list[dict[str, Any]] = []
+    printed: list[Line] = []
+
+    def read(lines: Iterable[str]) -> None:
+        for line in lines:
+            printed.append(json.loads(line))
+            on_line(printed[-1])
+
     with subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
         assert process.stdin is not None
         with process.stdin:
             json.dump(given, process.stdin)
-        reading = threading.Thread(target=lambda: printed.extend(map(json.loads, process.stdout or ())))
+        reading = threading.Thread(target=read, args=(process.stdout,))
         reading.start()
         try:
             yield printed
@@ -139,7 +162,7 @@ def _client(site: Opened, command: str, tenant: TenantSettings,
             reading.join()
 
 
-def _await(printed: Sequence[Mapping[str, Any]], key: str, within_s: float) -> Mapping[str, Any]:
+def _await(printed: Sequence[Line], key: str, within_s: float) -> Line:
     end_s = time.monotonic() + within_s
     while not (found := [each for each in printed if key in each]):
         if time.monotonic() > end_s:

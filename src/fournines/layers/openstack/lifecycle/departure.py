@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from dataclasses import replace
 from functools import partial
 
 from fournines.blueprint.contribution import Invariant
@@ -33,6 +34,7 @@ _ADOPT_VOLUMES = (
     " AND peer.`binary` = former.`binary`"
     " SET v.service_uuid = peer.uuid WHERE SUBSTRING_INDEX(former.host, '@', 1) = '{host}'"
     " AND peer.deleted = 0 AND SUBSTRING_INDEX(peer.host, '@', 1) IN {staying}")
+_ADOPT_S = 600.0
 
 
 def parse_hosts(names: tuple[str, ...], reply: JsonValue) -> tuple[str, ...]:
@@ -90,8 +92,9 @@ def _settle(site: Site, departure: Departure) -> Work:
         return Work()
     requests = [watchdog.settle_request(controllers.names)]
     if not departure.returns and watchdog.runs_unit(site.cluster, VOLUME_UNIT):
-        requests += [facts.sql(_ADOPT_VOLUMES.format(host=name, staying=sql_list(controllers.staying)))
-                     for name in controllers.names]
+        staying = sql_list(controllers.staying)
+        adopt = ";\n".join(_ADOPT_VOLUMES.format(host=name, staying=staying) for name in controllers.names)
+        requests.append(replace(facts.sql(adopt), timeout_s=_ADOPT_S))
     return Work((Step(
         f"api: settle the work of {name_list(controllers.names)}", On.FIRST,
         dict.fromkeys(controllers.staying, tuple(requests)),
