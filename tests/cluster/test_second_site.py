@@ -37,11 +37,11 @@ def test_a_file_with_one_site_has_no_standby():
         open_cluster(ROOT / "examples" / "cloud.yaml:standby")
 
 
-def test_the_section_in_the_manual_is_valid(tmp_path):
+def test_the_manuals_section_replaces_and_removes_a_setting(tmp_path):
     page = (ROOT / "docs" / "how-to" / "second-site.md").read_text()
     section = re.search(r"```yaml\n(.*?)```", page, re.DOTALL)[1]
-    opened = two_sites(tmp_path, text=(ROOT / "examples" / "smallest.yaml").read_text() + section)
-    assert check(opened) == check(opened.at_site("standby")) == []
+    opened = two_sites(tmp_path, text=CLOUD + section)
+    assert opened.cluster.specs.ceph.devices == ()
     assert opened.at_site("standby").cluster.specs.ceph.devices == ("/dev/sdc",)
 
 
