@@ -12,12 +12,14 @@ from fournines.layers.nova_compute.restore.domains import Domain
 from fournines.layers.nova_compute.restore.reconcile import Correction
 from fournines.layers.openstack.housekeeping import allocations
 from fournines.layers.openstack.lifecycle import departure
-from fournines.operations.backup import instances
+from fournines.operations.backup import instances, rehearsal_counts
+from fournines.operations.sites import losses
 from upstream.sandbox import Sandbox
 
 COVERS = ("operations/backup/instances.py", "drills/observe/liveness.py",
           "layers/openstack/lifecycle/departure.py", "layers/nova_compute/restore/nova_database.py",
-          "layers/openstack/housekeeping/allocations.py")
+          "layers/openstack/housekeeping/allocations.py", "operations/backup/rehearsal_counts.py",
+          "operations/sites/losses.py")
 SERVER = "00000000-0000-0000-0000-000000000001"
 READ_WITH_NOVA = f"""
 import json
@@ -81,6 +83,42 @@ def test_a_restore_knows_a_migrated_volume_by_the_name_of_its_image(sandbox: San
     sandbox.insert("cinder.volumes", id="plain")
     sandbox.insert("cinder.volumes", id="migrated", _name_id="image")
     assert sorted(sandbox.run(*CLIENT, stdin=instances.VOLUMES).split()) == ["image", "plain"]
+
+
+def test_a_rehearsal_counts_what_the_apis_should_list(sandbox: Sandbox) -> None:
+    sandbox.insert("keystone.project", id="kept", name="kept", is_domain=0)
+    sandbox.insert("keystone.project", id="gone", name="a domain", is_domain=1)
+    sandbox.insert("neutron.networks", id="kept")
+    for name, deleted in (("kept", 0), ("gone", 1)):
+        sandbox.insert("nova.instances", uuid=name, vm_state="active", deleted=deleted)
+        sandbox.insert("cinder.volumes", id=name, deleted=deleted)
+    for kind in rehearsal_counts._KINDS.values():
+        assert {"kept", "gone"} & set(sandbox.run(*CLIENT, stdin=kind.sql).split()) == {"kept"}, kind.name
+
+
+def test_a_promotion_reads_the_records_of_disks_and_corrects_them(sandbox: Sandbox) -> None:
+    def read() -> list[object]:
+        return [losses.rows(sandbox.run(*CLIENT, stdin=query))
+                for query in (losses.IMAGES, losses.VOLUMES, losses.SNAPSHOTS)]
+
+    sandbox.insert("glance.images", id="i", name="image", status="active", deleted=0)
+    sandbox.insert("glance.image_locations", image_id="i", value="rbd://old/images/i/snap", deleted=0)
+    sandbox.insert("cinder.volumes", id="v", display_name="volume", size=1, status="available",
+                   host="ctl1@ceph#ceph", deleted=0)
+    sandbox.insert("cinder.snapshots", id="s", display_name="late", volume_id="v", status="available",
+                   deleted=0)
+    for host in ("cmp1", "dr4"):
+        sandbox.insert("nova.services", host=host, binary="nova-compute", forced_down=0, deleted=0)
+    assert read() == [[["i", "image", "rbd://old/images/i/snap"]],
+                      [["v", "volume", "v", 1, "available", "ceph"]], [["s", "late", "v"]]]
+    assert sandbox.run(*CLIENT, stdin=losses.WITH_OWN_DISK) == ""
+
+    lost = losses.Losses({"i": "image"}, {"v": "volume"}, {"s": "late"}, sizes={"v": 2})
+    sandbox.run(*CLIENT, stdin=losses.correcting(losses.Copy({}, (), (), ()), lost, "new", ["cmp1"]))
+    assert read() == [[["i", "image", "rbd://new/images/i/snap"]],
+                      [["v", "volume", "v", 2, "error", "ceph"]], []]
+    assert sandbox.sql("SELECT status FROM glance.images") == [("deactivated",)]
+    assert sandbox.sql("SELECT host FROM nova.services WHERE forced_down") == [("cmp1",)]
 
 
 def test_a_peer_adopts_the_volumes_of_a_removed_controller(sandbox: Sandbox) -> None:
