@@ -4,11 +4,18 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from fournines.cluster.topology import COMPUTE, GATEWAY, STORAGE, Cluster, Node
+from fournines.cluster.topology import (
+    CEPH_REPLICAS,
+    COMPUTE,
+    GATEWAY,
+    MOST_RAFT_MEMBERS,
+    STORAGE,
+    Cluster,
+    Node,
+)
 
 LONGEST_ROUND_TRIP_MS = 5.0
 """Between controllers. Each write waits for a round trip, and an API request makes dozens."""
-_REPLICAS, _MOST_MEMBERS = 3, 5
 _ON_FIRST_CONTROLLERS = ("ceph", "etcd", "ovn")
 
 
@@ -37,13 +44,13 @@ def losses(cluster: Cluster, rack: str) -> Iterator[tuple[str, str]]:
     def inside(nodes: tuple[Node, ...]) -> int:
         return sum(node.domains.get("rack") == rack for node in nodes)
 
-    members = cluster.controllers[:_MOST_MEMBERS]
+    members = cluster.controllers[:MOST_RAFT_MEMBERS]
     if cluster.layers.keys() & _ON_FIRST_CONTROLLERS and 2 * inside(members) > len(members):
         yield (f"it has {inside(members)} of the first {len(members)} controllers, which alone run OVN's "
                "databases, etcd and Ceph's monitors", "list controllers of different racks first")
     storage = cluster.with_role(STORAGE)
     labels = {node.domains.get("rack") for node in storage}
-    if inside(storage) > 1 and (None in labels or len(labels) < _REPLICAS):
+    if inside(storage) > 1 and (None in labels or len(labels) < CEPH_REPLICAS):
         yield ("it may hold two of the three replicas of some data",
                "give every storage node a rack, and spread them over at least three")
     for role, layer in ((GATEWAY, "ovn"), (COMPUTE, "compute")):

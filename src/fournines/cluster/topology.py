@@ -21,6 +21,9 @@ CONTROLLER, COMPUTE, STORAGE, GATEWAY = ROLES = ("controller", "compute", "stora
 INTERNAL, PUBLIC = "internal", "public"   # the VIP names that have a meaning
 FIRST, SECOND = SITES = ("first", "second")
 STANDBY_LAYERS = ("firewall", "host", "ceph")
+OTHER_SITE = {FIRST: SECOND, SECOND: FIRST}
+MOST_RAFT_MEMBERS = 5
+CEPH_REPLICAS = 3
 
 
 @dataclass(frozen=True, slots=True)
@@ -191,7 +194,7 @@ class Sites:
     @property
     def other(self) -> str:
         """The name of the other site."""
-        return SECOND if self.own == FIRST else FIRST
+        return OTHER_SITE[self.own]
 
     def cluster_of(self, name: str) -> Cluster:
         """A site in its present role. The standby has only the layers that keep its Ceph running."""

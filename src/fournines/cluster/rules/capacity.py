@@ -9,9 +9,8 @@ from math import ceil
 from fournines.cluster import sizes
 from fournines.cluster.document import Problem
 from fournines.cluster.sizes import connections, controllers
-from fournines.cluster.topology import STORAGE, Cluster
+from fournines.cluster.topology import CEPH_REPLICAS, STORAGE, Cluster
 
-_REPLICAS = 3
 _USABLE_SHARE = 0.75
 _COMPUTES_OF_A_CELL = 1000
 
@@ -31,15 +30,15 @@ def _unequal_racks(cluster: Cluster) -> Iterator[Problem]:
         return
     osds = Counter(node.domains["rack"] for node in storage
                    for _ in range(len(cluster.specs.ceph.devices_of(node.name)) or 1))
-    if len(osds) < _REPLICAS:
+    if len(osds) < CEPH_REPLICAS:
         return
     ranked, total = osds.most_common(), osds.total()
-    usable = _REPLICAS * min(sum(count for _, count in ranked[large:]) / (_REPLICAS - large)
-                             for large in range(_REPLICAS))
+    usable = CEPH_REPLICAS * min(sum(count for _, count in ranked[large:]) / (CEPH_REPLICAS - large)
+                                 for large in range(CEPH_REPLICAS))
     if usable < _USABLE_SHARE * total:
         (largest, most), (smallest, fewest) = ranked[0], ranked[-1]
-        cause = (f"rack {smallest} must hold a copy of all data on {fewest}" if len(osds) == _REPLICAS else
-                 f"rack {largest} may hold only one copy of the data, but has {most}")
+        cause = (f"rack {smallest} must hold a copy of all data on {fewest}" if len(osds) == CEPH_REPLICAS
+                 else f"rack {largest} may hold only one copy of the data, but has {most}")
         yield Problem(("layers", "ceph"), f"{cause} of the {total} OSDs, so with equal disks Ceph is full at "
                       f"{usable / total:.0%} of its capacity", "give the racks similar numbers of OSDs")
 

@@ -7,7 +7,7 @@ import uuid
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from fournines.cluster.topology import CONTROLLER, Cluster, Node, Stage
+from fournines.cluster.topology import CONTROLLER, MOST_RAFT_MEMBERS, Cluster, Node, Stage
 from fournines.errors import ClusterFileError
 from fournines.findings import Finding, Severity
 
@@ -38,7 +38,6 @@ SQL_SOCKET = "/run/mysqld/mysqld.sock"
 SQL_HEALTH_ACCOUNT = "fournines-health"
 """Both a system user and an SQL account on each member of Galera, as unix_socket requires."""
 
-_MOST_RAFT_MEMBERS = 5
 _OVN_TLS_OFFSET = 10000
 
 
@@ -106,7 +105,7 @@ def ovn_tls_port(port: int) -> int:
 
 def raft_members(cluster: Cluster) -> tuple[Node, ...]:
     """The controllers that run etcd and OVN's databases. More than five would only slow writes down."""
-    return cluster.controllers[:_MOST_RAFT_MEMBERS]
+    return cluster.controllers[:MOST_RAFT_MEMBERS]
 
 
 def ovn_remotes(cluster: Cluster, port: int) -> str:

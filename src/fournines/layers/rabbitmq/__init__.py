@@ -89,7 +89,7 @@ def _lifecycle() -> Lifecycle:
         drain={Drain.DATA: maintenance.drain},
         resume={Resume.CLIENTS: maintenance.resume},
         depart={Forget.MEMBERS: departure.forget, Forget.RECORDS: departure.delete_compute_queues},
-        stop=Stop(erase=emptying("/var/lib/rabbitmq/mnesia")),
+        stop=Stop(erase=emptying(artifacts.DATADIR)),
         restore=Skip("its dataset is enough"),
         upgrade=Upgrade(stop_first=True),
         availability=_availability)
