@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import sys
 from collections.abc import AsyncIterator, Sequence
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, nullcontext
 from dataclasses import replace
 from pathlib import Path
 
@@ -158,6 +158,18 @@ async def test_an_unreachable_controller_is_passed_over_and_locked_when_it_retur
         assert not locked.is_set()
         down.unreachable = ""
         await locked.wait()
+
+
+@pytest.mark.parametrize("is_free", [True, False])
+async def test_controllers_that_answer_late_stop_a_run_only_for_one_that_is_under_way(is_free: bool) -> None:
+    late, asked = FakeNode("ctl1", unreachable="no answer"), asyncio.Queue()
+    holders = iter(["bob"])
+    late.script(HoldLock, lambda _: asked.put_nowait(1) or {"held": is_free, "last": next(holders, "ann")})
+    with nullcontext() if is_free else pytest.raises(Refused, match="has taken the cluster's lock: bob"):
+        async with asyncio.timeout(60), cluster_lock([late], "ann"):
+            late.unreachable = ""
+            for _ in range(3):
+                await asked.get()
 
 
 async def test_a_lock_file_that_cannot_be_created_is_an_error(monkeypatch, tmp_path: Path) -> None:

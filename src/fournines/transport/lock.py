@@ -51,13 +51,13 @@ async def cluster_lock(controllers: Iterable[Node], holder: str) -> AsyncIterato
     """
     request = HoldLock(FILE, holder, LEASE_S)
     nodes = sorted(controllers, key=lambda node: node.name)
-    for node in nodes:   # in one order, so that the run that gets the first gets them all
-        await _take(node, request)
+    # In one order, so that the run that gets the first gets them all.
+    taken = [await _take(node, request) for node in nodes]
     task, loop = asyncio.current_task(), asyncio.get_running_loop()
     successor: asyncio.Future[str] = loop.create_future()
 
     async def keep() -> None:
-        successor.set_result(await _renew_until_lost(nodes, request))
+        successor.set_result(await _renew_until_lost(nodes, request, was_held=any(taken)))
         if task is not None:
             task.cancel()
 
@@ -88,17 +88,17 @@ async def _ask(node: Node, request: HoldLock) -> tuple[bool, str]:
     return bool(reply["held"]), str(reply["last"])
 
 
-async def _take(node: Node, request: HoldLock) -> None:
-    """An unreachable node is left to the plan, which knows whether it can do without."""
+async def _take(node: Node, request: HoldLock) -> bool:
+    """False for an unreachable node. It is left to the plan, which knows whether it can do without."""
     clock = asyncio.get_running_loop().time
     give_up = clock() + GRACE_S
     while True:
         try:
             held, last = await _ask(node, request)
         except Unreachable:
-            return
+            return False
         if held:
-            return
+            return True
         if clock() >= give_up:
             raise Refused(f"another run is under way: {last or 'it has just started'}",
                           hint="wait for it to end, or stop it with Ctrl-C where it runs. If that machine "
@@ -106,15 +106,17 @@ async def _take(node: Node, request: HoldLock) -> None:
         await asyncio.sleep(_RETRY_S)
 
 
-async def _renew_until_lost(nodes: Sequence[Node], request: HoldLock) -> str:
+async def _renew_until_lost(nodes: Sequence[Node], request: HoldLock, *, was_held: bool) -> str:
     """Return the run that has taken over. A controller that has rebooted is locked again.
 
     A run that was refused may have held a rebooted controller for a moment. So the lock is lost only when no
-    controller names this run any more.
+    controller names this run any more. Until this run has held it once, a run that has ended does not count.
     """
     while True:
         await asyncio.sleep(RENEW_EVERY_S)
         answers = await asyncio.gather(*(_ask(node, request) for node in nodes), return_exceptions=True)
-        holders = [each[1] for each in answers if isinstance(each, tuple) and each[1]]
+        known = [each for each in answers if isinstance(each, tuple)]
+        holders = [last for held, last in known if last and (was_held or not held)]
         if holders and request.holder not in holders:
             return holders[0]
+        was_held = was_held or any(held for held, _ in known)

@@ -30,7 +30,7 @@ from fournines.layers.ceph.spec import CephSpec
 from fournines.layers.ceph.topology import Topology
 from fournines.layers.common import backends
 from fournines.layers.common.layer import Site
-from fournines.on_node.ceph.site_copy import BACKUP, RUNS_PER_LAG
+from fournines.on_node.ceph.site_copy import BACKUP, METRICS, RUNS_PER_LAG
 from fournines.on_node.ceph.site_record import (
     CONTROL_PLANE,
     DISKS,
@@ -215,11 +215,12 @@ def leftovers(cluster: Cluster) -> Work:
     gone = Not(Surely(Fact(probe.name)))
     stop = Run(("systemctl", "disable", "--now", *TIMERS), check=False)
     unpair = (command(ROLES, "unpair", timeout_s=ALL_IMAGES_S),)
+    files = (*(METRICS.format(part=part) for part in PARTS), RECORD, SETTINGS)
     monitors = topology.monitors(cluster)
     steps = (
         Step("ceph: stop copying to the second site", On.EACH, dict.fromkeys(controllers, (stop,)),
              "the cluster file no longer has it", unless=gone),
         Step("ceph: end the mirroring", On.ROLLING,
-             {name: (*(unpair if name in monitors else ()), RemoveFile(RECORD), RemoveFile(SETTINGS))
-              for name in controllers}, "its snapshots would stay for ever", unless=gone))
+             {name: (*(unpair if name in monitors else ()), *map(RemoveFile, files)) for name in controllers},
+             "its snapshots would stay for ever", unless=gone))
     return Work(steps[:1], (probe,)).then(Work(steps[1:]))

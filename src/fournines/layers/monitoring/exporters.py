@@ -16,7 +16,7 @@ PROXY = "prometheus-exporter-exporter"
 PROXY_PORT, BLACKBOX_PORT = 9998, 9115
 PORTS = {"node": 9100, "mysqld": 9104, "libvirt": 9177}
 _COLLECTORS = ("conntrack", "cpu", "diskstats", "filesystem", "loadavg", "mdadm", "meminfo", "netdev",
-               "pressure", "stat", "timex", "vmstat")
+               "pressure", "stat", "textfile", "timex", "vmstat")
 # By type, because a network file system would hang while its server is away.
 _OTHER_FILE_SYSTEMS = ("^(autofs|binfmt_misc|bpf|ceph|cgroup2?|cifs|configfs|debugfs|devpts|devtmpfs|"
                        "efivarfs|fuse.*|hugetlbfs|iso9660|mqueue|nfs4?|nsfs|proc|pstore|ramfs|rpc_pipefs|"

@@ -25,10 +25,12 @@ from typing import Any, NamedTuple
 from fournines.on_node.ceph import site_images, site_record
 from fournines.on_node.ceph.site_images import Name, opened
 from fournines.on_node.ceph.site_record import CONTROL_PLANE, DISKS, POOL, Settings, connected, library
-from fournines.on_node.lib import commands, polling
+from fournines.on_node.lib import commands, files, polling
 from fournines.on_node.lib.errors import Refused, reported
 
 BACKUP = ("/usr/lib/fournines/scheduled_backup.py", "/etc/fournines/backup.json")
+METRICS = "/var/lib/prometheus/node-exporter/fournines-standby-{part}.prom"
+"""In the directory of Debian's textfile collector."""
 RUNS_PER_LAG = 2
 LEASE_S, MAY_RENEW = 15, 1
 POLL_S, PIECE_BYTES = 2.0, 16 << 20
@@ -169,6 +171,21 @@ def copy(part: str, *, now: bool) -> None:
                 remove_pieces(standby, report["pieces"] + last.get("pieces", []))
 
 
+def metrics(part: str, report: dict[str, Any] | None, max_lag_s: float) -> str:
+    """A time and not an age, so that a copy that no longer runs lags too."""
+    found = {"copied_timestamp_seconds": report["copied_s"] if report else 0, "max_lag_seconds": max_lag_s,
+             "missing_disks": len((report or {}).get("not_covered", ()))}
+    return "".join(f'fournines_copy_{name}{{part="{part}"}} {value}\n' for name, value in found.items())
+
+
+def publish(part: str) -> None:
+    """For the node exporter, if there is one."""
+    path = Path(METRICS.format(part=part))
+    if path.parent.is_dir():
+        with connected() as ceph:
+            files.write(path, metrics(part, site_record.get(ceph, part), Settings.load().max_lag_s), sync=False)
+
+
 def fetch() -> None:
     with connected() as ceph, ceph.open_ioctx(POOL) as pool:
         if not (report := site_record.get(ceph, CONTROL_PLANE)):
@@ -188,7 +205,10 @@ def main(command: str, *options: str) -> None:
             parts = {part: site_record.get(ceph, part) for part in site_record.PARTS}
         print(json.dumps({"now_s": time.time(), **parts}))
     else:
-        copy(command, now="--now" in options)
+        try:
+            copy(command, now="--now" in options)
+        finally:
+            publish(command)
 
 
 if __name__ == "__main__":
