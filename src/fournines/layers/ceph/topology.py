@@ -8,14 +8,13 @@ import uuid
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 
-from fournines.cluster.topology import COMPUTE, STORAGE, Cluster, Node
+from fournines.cluster.topology import COMPUTE, MOST_RAFT_MEMBERS, STORAGE, Cluster, Node
 from fournines.cluster.wording import proposal
 from fournines.findings import Finding, Severity
 from fournines.layers.ceph.spec import CephSpec
 from fournines.on_node.ceph.ceph_pool import REPLICAS as REPLICAS
 
 MIN_SIZE = 2
-MOST_MONITORS = 5
 FSID_SECRET = "ceph.fsid"   # noqa: S105 - the name of a secret
 
 
@@ -78,7 +77,7 @@ def topology(cluster: Cluster, spec: CephSpec, seed: str) -> Topology:
 
 def monitors(cluster: Cluster) -> tuple[str, ...]:
     """The first three or five controllers. An even number would tolerate no further failure."""
-    names = tuple(node.name for node in cluster.controllers[:MOST_MONITORS])
+    names = tuple(node.name for node in cluster.controllers[:MOST_RAFT_MEMBERS])
     return names if len(names) % 2 else names[:-1]
 
 

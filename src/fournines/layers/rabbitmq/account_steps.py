@@ -13,10 +13,10 @@ from fournines.layers.rabbitmq import accounts, health
 from fournines.layers.rabbitmq.artifacts import DATADIR, DEFINITIONS
 
 IMPORT, RETIRE = "messaging: import the accounts", "messaging: delete the old accounts"
-_TOOL_S = 60.0
+_CTL, _TOOL_S = (*health.RETRIED, "rabbitmqctl"), 60.0
 _NOT_READY = "no broker is ready: see fournines status, then run the command again"
 # On every broker, for a new virtual host: see artifacts.WRITTEN.
-_SYNC = Run(("rabbitmqctl", "eval", f'rpc:multicall(os, cmd, ["sync --file-system {DATADIR}"], 30000).'),
+_SYNC = Run((*_CTL, "eval", f'rpc:multicall(os, cmd, ["sync --file-system {DATADIR}"], 30000).'),
             timeout_s=_TOOL_S)
 
 
@@ -25,7 +25,7 @@ def steps(site: Site, started: tuple[str, ...]) -> tuple[Step, ...]:
     imported = _on_a_broker(site, [
         Fact(health.BROKER, f"accounts.{user.name}", desired=_digest(user.password_hash))
         for user in accounts.site_definitions(site).users])
-    load = Run(("rabbitmqctl", "import_definitions", DEFINITIONS), timeout_s=_TOOL_S)
+    load = Run((*_CTL, "import_definitions", DEFINITIONS), timeout_s=_TOOL_S)
     return (Step(IMPORT, On.FIRST, dict.fromkeys(site.controllers, (load, _SYNC)),
                  why="a running broker takes new accounts, passwords and policies without a restart",
                  unless=imported, only_if=health.SERVES, refusal=_NOT_READY, until=Gate(imported, _TOOL_S),
@@ -40,7 +40,7 @@ def _retire(site: Site) -> tuple[Step, ...]:
         return ()
     gone = _on_a_broker(site, [Not(Fact(health.BROKER, "accounts", Test.HAS, user)) for user in old])
     # An interrupted run has deleted some of them, so the gate decides.
-    delete = tuple(Run(("rabbitmqctl", "delete_user", user), timeout_s=_TOOL_S, check=False) for user in old)
+    delete = tuple(Run((*_CTL, "delete_user", user), timeout_s=_TOOL_S, check=False) for user in old)
     return (Step(RETIRE, On.FIRST, dict.fromkeys(site.controllers, delete),
                  why="every service has switched to its new account; this also closes their connections",
                  unless=gone, only_if=health.SERVES, refusal=_NOT_READY, until=Gate(gone, _TOOL_S),

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shlex
 from collections.abc import Collection
 from functools import partial
 
@@ -13,10 +14,12 @@ from fournines.cluster.topology import Cluster
 from fournines.layers.common.backends import VIRTUAL_HOST
 from fournines.layers.rabbitmq.accounts import DRILL_ACCOUNT, DRILL_VHOST
 from fournines.layers.rabbitmq.artifacts import DATADIR
+from fournines.layers.rabbitmq.health import RETRIED
 
 # RabbitMQ 4.0's tool hangs if it is told to read standard input. It runs as the user rabbitmq.
 _LOAD = ('file=$(mktemp /run/fournines-definitions.XXXXXX); trap \'rm "$file"\' EXIT; cat >"$file"; '
-         'chown rabbitmq "$file"; rabbitmqctl --quiet --timeout=300 import_definitions "$file"')
+         f'chown rabbitmq "$file"; {shlex.join(RETRIED)} rabbitmqctl --quiet --timeout=300 '
+         'import_definitions "$file"')
 
 
 def datasets(cluster: Cluster, requests: Exchange) -> tuple[Dataset, ...]:
@@ -27,8 +30,8 @@ def datasets(cluster: Cluster, requests: Exchange) -> tuple[Dataset, ...]:
     return (Dataset(
         "broker-definitions.json", "the broker's definitions",
         tuple(node.name for node in cluster.controllers),
-        ready=("rabbitmq-diagnostics", "--quiet", "check_running"),
-        dump=("rabbitmqctl", "--quiet", "export_definitions", "-"),
+        ready=(*RETRIED, "rabbitmq-diagnostics", "--quiet", "check_running"),
+        dump=(*RETRIED, "rabbitmqctl", "--quiet", "export_definitions", "-"),
         load=pipeline(_LOAD),
         traces=(DATADIR, "-type", "d", "(", "-path", "*/queues/*", "-o", "-path", "*/quorum/*/*", ")"),
         edit=partial(added_by_operator, users, hosts), changes_rarely=True,

@@ -23,7 +23,7 @@ from fournines.cluster.topology import COMPUTE
 from fournines.layers.common.departure import Departure, Split
 from fournines.layers.common.layer import Site
 from fournines.layers.rabbitmq import artifacts, health
-from fournines.layers.rabbitmq.procedures import RETRIED
+from fournines.layers.rabbitmq.health import RETRIED
 
 PLACEMENT = "messaging.placement"
 COMPUTE_QUEUES = "messaging.compute queues"
@@ -102,8 +102,8 @@ def _steps(members: Split, name: str) -> tuple[Step, ...]:
                           lambda _: (Run((*RETRIED, "rabbitmq-queues", "shrink", broker),
                                          timeout_s=_TOOL_S),),
                           done=Not(Fact(PLACEMENT, "hosts", Test.HAS, name)), healthy=health.SERVES)
-    command = RunInUnit("fournines-forget-broker.service", ("rabbitmqctl", "forget_cluster_node", broker),
-                        timeout_s=_TOOL_S)
+    command = RunInUnit("fournines-forget-broker.service",
+                        (*RETRIED, "rabbitmqctl", "forget_cluster_node", broker), timeout_s=_TOOL_S)
     return shrink, members.step(
         f"messaging: forget the broker of {name}", "the others count it towards their majority",
         lambda _: (command,), done=All((health.SERVES, Not(Fact(health.BROKER, "members", Test.HAS, name)))),

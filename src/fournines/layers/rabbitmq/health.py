@@ -96,6 +96,11 @@ def _texts(items: list[str]) -> tuple[str, ...]:
     return tuple(sorted(str(item) for item in items))
 
 
+RETRIED = ("sh", "-c", 'for _ in 1 2; do "$@"; status=$?; [ $status -eq 69 ] || [ $status -eq 75 ] || '
+                       'exit $status; done; exec "$@"', "sh")
+"""Precedes a tool that may be repeated. On a busy host it can fail to connect (69), or time out (75)."""
+
+
 def asking(address: str) -> Run:
     """The request that queries a broker over its distribution port, as the user that owns the cookie.
     ``address`` may name another port, as ``ADDRESS:PORT``.

@@ -16,7 +16,7 @@ from fournines.blueprint.unit_active import active
 from fournines.formats import systemd
 from fournines.layers.common.layer import Site
 from fournines.layers.rabbitmq import artifacts, health
-from fournines.layers.rabbitmq.procedures import RETRIED
+from fournines.layers.rabbitmq.health import RETRIED
 from fournines.layers.rabbitmq.spec import MessagingSpec
 
 DROP_IN = f"/etc/systemd/system/{artifacts.BROKER_UNIT}.d/fournines-drained.conf"

@@ -14,13 +14,12 @@ from fournines.blueprint.requests import Run
 from fournines.blueprint.steps import Gate, On, Service, Step, restart_of, start_of
 from fournines.layers.common.layer import Site
 from fournines.layers.rabbitmq import account_steps, artifacts, health
+from fournines.layers.rabbitmq.health import RETRIED
 
 _STARTED = start_of("messaging", artifacts.BROKER_UNIT)
 _COMPLETE = "messaging: complete the quorum queues"
 _START_S = artifacts.LOAD_TABLES_ATTEMPTS * artifacts.LOAD_TABLES_S
 _TOOL_S = 60.0
-RETRIED = ("sh", "-c", '"$@" || "$@" || "$@"', "sh")
-"""Precedes a tool that may be repeated. On a busy host a tool can lose its connection to the broker."""
 
 
 def services(site: Site) -> tuple[Service, ...]:
@@ -48,9 +47,7 @@ def _growth(site: Site) -> tuple[Run, ...]:
     """With more brokers than replicas, queues are spread. One that lost a replica has an even number."""
     def grow(node: str, strategy: str) -> Run:
         command = ("rabbitmq-queues", "grow", artifacts.member(node), strategy)
-        if node in site.joining:
-            return Run((*RETRIED, *command), timeout_s=_START_S, check=False)
-        return Run(command, timeout_s=_TOOL_S, check=False)
+        return Run((*RETRIED, *command), timeout_s=_START_S if node in site.joining else _TOOL_S, check=False)
 
     names, replicas = site.controllers, artifacts.replicas(len(site.controllers))
     if len(names) == replicas or len(site.established) < replicas:
@@ -82,7 +79,7 @@ def steps(site: Site) -> tuple[Step, ...]:
     guest_gone = OnEvery(names, Fact(health.BROKER, "guest", desired=False))
     found = [Step(
         "messaging: remove the account guest", On.FIRST,
-        {name: (Run(("rabbitmqctl", "delete_user", "guest"), timeout_s=_TOOL_S, check=False),)
+        {name: (Run((*RETRIED, "rabbitmqctl", "delete_user", "guest"), timeout_s=_TOOL_S, check=False),)
          for name in names},
         why="a broker that started before its definitions were written creates guest with a known password",
         unless=guest_gone, until=Gate(guest_gone, timeout_s=60.0), needs=(_STARTED,))]

@@ -4,7 +4,7 @@
     evacuate NODE ID    start the evacuation of a server, and wait until a compute has taken it or none will
     reboot NODE ID...   hard reboot those of the servers that are in ERROR there
     enable NODE         undo disable
-    many COUNT          evacuate the [NODE, ID] pairs under "servers", COUNT at a time, each to its end
+    many                evacuate the [NODE, ID] pairs under "servers", "at_once" at a time, each to its end
 
 Standard input has the login and Nova's URL as JSON. Every command may be repeated.
 """
@@ -96,7 +96,7 @@ class DeadHost(Host):
                 self._ask("POST", f"/servers/{server}/action", {"reboot": {"type": "HARD"}})
 
 
-def evacuate_many(given: Json, at_once: int) -> None:
+def evacuate_many(given: Json) -> None:
     """Each server gets a login, because the whole may outlast a token."""
     def one(pair: list[str]) -> None:
         node, server = pair
@@ -105,16 +105,16 @@ def evacuate_many(given: Json, at_once: int) -> None:
         host.await_rebuild(server)
 
     cached_login(given["login"])   # so that the threads find a token
-    with ThreadPoolExecutor(at_once) as pool:
+    with ThreadPoolExecutor(given["at_once"]) as pool:
         list(pool.map(one, given["servers"]))
 
 
-def main(command: str, node: str, *servers: str) -> None:
+def main(command: str, node: str = "", *servers: str) -> None:
     """Run one command. A failure is one line on standard error."""
     given = json.load(sys.stdin)
     with reported():
         if command == "many":
-            evacuate_many(given, int(node))
+            evacuate_many(given)
             return
         host = DeadHost(given["url"], cached_login(given["login"]).text, node)
         commands: dict[str, Callable[..., None]] = {

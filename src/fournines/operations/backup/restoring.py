@@ -95,20 +95,23 @@ class Restoring:
     archive: Archive
     empty_ceph: bool = False
     records: Instances | None = None
-    """What compares the loaded records with the cloud, if that is not the one that was backed up. Its Ceph is
-    left as it is, and its health is the caller's to check."""
+    """What compares the loaded records with the cloud, if that is not the one that was backed up."""
     progress: Progress = field(default_factory=Progress)
     instances: Instances = field(default_factory=Instances)
+
+    @property
+    def is_other_cloud(self) -> bool:
+        """Then its Ceph is left as it is, and the caller checks its health and says what is missing."""
+        return self.records is not None
 
     async def stages(self, context: Context) -> list[Stage]:
         """Raises ``Refused`` if the archive does not fit the cluster."""
         header = self.archive.header
         refusals.refuse_other_release(header, context.site)
         datasets = refusals.datasets_to_load(header, context.site)
-        self.progress = await refusals.progress_or_blank(context, self.archive,
-                                                         keeps_ceph=self.records is not None)
+        self.progress = await refusals.progress_or_blank(context, self.archive, keeps_ceph=self.is_other_cloud)
         context.result.update(self.archive.summary())
-        has_instances = self.records is not None or (
+        has_instances = self.is_other_cloud or (
             "compute" in context.site.cluster.layers and "nova" in header.services)
         rebuilds_ceph = context.site.cluster.has_own_ceph and not self.empty_ceph
         self.instances = self.records or Instances(
@@ -117,7 +120,7 @@ class Restoring:
         if self.progress.phase is Phase.FINISHED:
             context.notice("this backup has already been restored on these nodes")
             return self._late_computes(context) if self.progress.unchecked else []
-        for what in () if self.records else header.left_out:
+        for what in () if self.is_other_cloud else header.left_out:
             context.notice(f"not in the backup: {what}")
         loading = [*await self._loading(context, datasets),
                    *(self.instances.before_nova() if has_instances else ())
@@ -128,7 +131,7 @@ class Restoring:
                                    if each.after})
         return [*loading, Local("record that all data are loaded", partial(self._enter, Phase.LOADED)),
                 Apply(f"{upgrade}start the services",
-                      adapt=partial(_starting, context.site, self.records is None)),
+                      adapt=partial(_starting, context.site, not self.is_other_cloud)),
                 *([Steps("load what needs the running services", after)] if after.steps else []),
                 *(self.instances.after_nova() if has_instances else ()),
                 *(data_migrations(context) if upgrade else ()),
@@ -149,7 +152,7 @@ class Restoring:
     async def _loading(self, context: Context, datasets: Sequence[Dataset]) -> list[Stage]:
         site = context.site
         await asyncio.to_thread(refusals.refuse_incomplete, self.archive, datasets)
-        rebuild = [] if self.records else await ceph_monitors.stages(context, self.empty_ceph)
+        rebuild = [] if self.is_other_cloud else await ceph_monitors.stages(context, self.empty_ceph)
         return [
             Steps("reserve the controllers for this restore",
                   self._reserve(site.controllers).then(_reset(context)), batched=True),

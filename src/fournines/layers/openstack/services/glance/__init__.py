@@ -21,6 +21,7 @@ from fournines.layers.common.layer import Site
 from fournines.layers.common.oslo import Section
 from fournines.layers.openstack import scratch, settings, units, uwsgi
 from fournines.layers.openstack.service import ApiService, Database, Endpoint, Purge
+from fournines.layers.openstack.services.glance import image_schema
 from fournines.layers.openstack.tenant_work import resources
 from fournines.layers.openstack.tenant_work.description import DaemonWork, Listing, sql_list
 
@@ -63,12 +64,13 @@ def with_server(service: ApiService, cluster: Cluster) -> ApiService:
 
 def server_files(site: Site, node: Node, mount: str = "",
                  further: Section | None = None) -> tuple[NodeFile, ...]:
-    """Its unit, with uWSGI's settings or the wrapper script. ``further`` is as for ``units.unit_file``."""
+    """Its unit, and what that reads besides ``CONFIG``. ``further`` is as for ``units.unit_file``."""
+    schema = image_schema.files(site.cluster)
     before_start = scratch.before_start(site.cluster, "glance")
     if _uses_uwsgi(site.cluster):
         pause = {"chunked-input-timeout": round(site.timers.seconds("haproxy.api.client"))}
         application = replace(GLANCE_WSGI, options={**GLANCE_WSGI.options, **pause})
-        return (NodeFile(UWSGI, uwsgi.emit(site, node, application)),
+        return (*schema, NodeFile(UWSGI, uwsgi.emit(site, node, application)),
                 units.unit_file(site, UNIT, "glance", "OpenStack Image API",
                                 uwsgi.command(UWSGI, site.distribution.layout), port=PORT, mount=mount,
                                 further=further, before_start=before_start))
@@ -78,7 +80,7 @@ def server_files(site: Site, node: Node, mount: str = "",
     patched = Patch.GLANCE in site.release.patches
     program = (SCRIPT, *threads) if patched else (site.release.program("glance-api"),)
     command = (*program, f"--config-file={CONFIG}")
-    return (*((script("zed", SCRIPT),) if patched else ()),
+    return (*schema, *((script("zed", SCRIPT),) if patched else ()),
             units.unit_file(site, UNIT, "glance", "OpenStack Image API", command, port=PORT, mount=mount,
                             further=further, before_start=before_start))
 

@@ -158,7 +158,7 @@ def evacuate_site(site: Site, servers: Sequence[tuple[str, str]]) -> Work:
     at_once = min(_PER_COMPUTE * len(site.cluster.computes), _MOST_AT_ONCE)
     timeout_s = (evacuate.SCHEDULED_S + evacuate.REBUILT_S) * (len(servers) // at_once + 1)
     restore = tuple(map(stranded.restore_states, dict.fromkeys(host for host, _ in servers)))
-    requests = {name: (*restore, *_script(site, name, ("many", str(at_once)), timeout_s, servers=servers),
+    requests = {name: (*restore, *_script(site, name, ("many",), timeout_s, servers=servers, at_once=at_once),
                        *restore) for name in site.controllers}
     return Work((Step(f"compute: evacuate the other site's servers, {at_once} at a time", On.FIRST, requests,
                       "Nova gives each a compute, and new connections to its volumes"),))
