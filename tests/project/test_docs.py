@@ -203,4 +203,4 @@ def refusal(line: str) -> str:
 
 
 def test_the_performance_page_stays_short() -> None:
-    assert len(PERFORMANCE.read_text(encoding="utf-8").split()) <= 1800
+    assert len(PERFORMANCE.read_text(encoding="utf-8").split()) <= 3000

@@ -72,6 +72,7 @@ def derive(cluster: Cluster) -> Timers:
         timers = _timers(cluster, target_s, overrides, device_s, shared_disks=True)
         after = _chains(cluster, timers)
         warnings += tuple(each for each in broken_relations(timers, controllers) if each not in broken)
+        warnings += tuple(_slow_hung_disk(timers))
     return Timers(target_s, timers.values(), (*after, *data_path.chains(cluster, timers)),
                   (*warnings, *_slow_data_path(cluster, timers)))
 
@@ -124,6 +125,15 @@ def smallest_target_s(cluster: Cluster) -> float:
         timers = _timers(cluster, tenths / 10, {})
         if all(chain.upper_s <= tenths / 10 for chain in _chains(cluster, timers)):
             return tenths / 10
+
+
+def _slow_hung_disk(timers: Timers) -> Iterator[Finding]:
+    within_s = timers.seconds("pacemaker.write_within")
+    if within_s > timers.target_s:
+        yield Finding(Severity.WARNING, "the recovery target does not cover a hung SAN disk, which looks "
+                      f"like a path failover for {shown(within_s)}",
+                      "lower pacemaker.write_within under overrides if the array fails over sooner, or raise "
+                      "recover_within", where="recovery.recover_within")
 
 
 def _slow_data_path(cluster: Cluster, timers: Timers) -> Iterator[Finding]:

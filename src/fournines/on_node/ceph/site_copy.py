@@ -183,7 +183,8 @@ def publish(part: str) -> None:
     path = Path(METRICS.format(part=part))
     if path.parent.is_dir():
         with connected() as ceph:
-            files.write(path, metrics(part, site_record.get(ceph, part), Settings.load().max_lag_s), sync=False)
+            report = site_record.get(ceph, part)
+        files.write(path, metrics(part, report, Settings.load().max_lag_s), sync=False)
 
 
 def fetch() -> None:

@@ -109,7 +109,8 @@ class Restoring:
         header = self.archive.header
         refusals.refuse_other_release(header, context.site)
         datasets = refusals.datasets_to_load(header, context.site)
-        self.progress = await refusals.progress_or_blank(context, self.archive, keeps_ceph=self.is_other_cloud)
+        self.progress = await refusals.progress_or_blank(context, self.archive,
+                                                         keeps_ceph=self.is_other_cloud)
         context.result.update(self.archive.summary())
         has_instances = self.is_other_cloud or (
             "compute" in context.site.cluster.layers and "nova" in header.services)
