@@ -103,15 +103,18 @@ def test_a_reinstalled_controller_is_forgotten_by_every_quorum_and_keeps_its_rec
     assert not any(word in text for word in ("purge", "chassis-del", "host_records"))
 
 
-def test_only_the_queues_of_a_removed_compute_are_deleted(tmp_path: Path) -> None:
-    own = ["compute.cmp2", "compute-alt.cmp2", "compute.cmp2.example.org"]
-    others = ["compute", "compute.cmp1", "compute.cmp20", "compute.cmp2-b", "my-compute.cmp2"]
+@pytest.mark.parametrize(("node", "own"), [
+    ("cmp2", ["compute.cmp2", "compute-alt.cmp2", "compute.cmp2.example.org"]),
+    ("ctl5", ["conductor.ctl5", "cinder-backup.ctl5", "cinder-volume.ctl5@ceph.ctl5"])])
+def test_only_the_queues_of_a_removed_node_are_deleted(node: str, own: list[str], tmp_path: Path) -> None:
+    others = ["compute", "compute.cmp1", "compute.cmp20", "compute.cmp2-b", "my-compute.cmp2", "jobs.ctl5",
+              "cinder-volume.ctl1@ceph.ctl1"]
     tool = tmp_path / "rabbitmqctl"
-    tool.write_text('#!/bin/sh\nif [ "$1" = delete_queue ]; then echo "$2"; else echo "$QUEUES"; fi\n')
+    tool.write_text('#!/bin/sh\nif [ "$3" = delete_queue ]; then echo "$4"; else echo "$QUEUES"; fi\n')
     tool.chmod(0o755)
     env = {"PATH": f"{tmp_path}:{os.defpath}", "QUEUES": "\n".join(own + others)}
-    _, removal = departing(cloud(), "cmp2", returns=False)
-    _, replacement = departing(cloud(), "cmp2", returns=True)
+    _, removal = departing(cloud(5), node, returns=False)
+    _, replacement = departing(cloud(5), node, returns=True)
     (step,) = (step for step in removal.steps if "delete_queue" in commands([step]))
 
     assert subprocess.check_output(step.do["ctl1"][0].argv, env=env, text=True).split() == own

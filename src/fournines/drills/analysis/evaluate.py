@@ -19,7 +19,7 @@ from fournines.drills.checkers.actions import in_order, untouched
 from fournines.drills.checkers.bank import balanced
 from fournines.drills.checkers.fencing import fenced_first
 from fournines.drills.checkers.gaps import PathMeasure, measure, recovered_by_itself, recovered_within
-from fournines.drills.checkers.images import count_uploads, images_kept
+from fournines.drills.checkers.images import NONE_AFTERWARDS, count_uploads, images_kept
 from fournines.drills.checkers.instances import moved_after_fencing, runs_once
 from fournines.drills.checkers.majorities import APART_S, DATABASE, View, one_majority
 from fournines.drills.checkers.owners import SILENCE_S, one_answers, one_owner, was_held
@@ -304,10 +304,10 @@ def _checked(evidence: Evidence) -> list[Verdict]:
         found.append(_if_kept(evidence, balanced(evidence.bank)))
     if operations := history.of(CACHE):
         found.append(_seen_later(register(CACHE, operations, may_forget=True), operations, evidence))
-    if operations := history.of(IMAGES):
-        found.append(images_kept(IMAGES, operations, history.images, evidence.timeline.healed_s))
-    if operations := history.of(OBJECTS):
-        found.append(images_kept(OBJECTS, operations, history.objects, evidence.timeline.healed_s, "object"))
+    for path, stored, what in ((IMAGES, history.images, "image"), (OBJECTS, history.objects, "object")):
+        if operations := history.of(path):
+            kept = images_kept(path, operations, stored, evidence.timeline.healed_s, what)
+            found.append(saturation.of_timeouts(kept, evidence) if kept.because == NONE_AFTERWARDS else kept)
     return found
 
 

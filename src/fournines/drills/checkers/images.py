@@ -15,6 +15,8 @@ from fournines.drills.model.operation import (
 )
 from fournines.drills.model.verdict import Verdict
 
+NONE_AFTERWARDS = "no upload after the undo was acknowledged"
+
 
 def count_uploads(operations: Sequence[Operation],
                   stored: Mapping[str, StoredImage]) -> tuple[int, int | None]:
@@ -53,9 +55,8 @@ def images_kept(path: str, operations: Sequence[Operation], stored: Mapping[str,
         return Verdict(question, None, "no upload was acknowledged")
     afterwards = [item for item in operations if item.intended_s >= healed_s and not item.is_throttled]
     if not any(item.outcome is Outcome.OK for item in afterwards):
-        return Verdict(question, False if afterwards else None,
-                       "no upload after the undo was acknowledged" if afterwards
-                       else "nothing was uploaded after the undo")
+        return Verdict(question, False, NONE_AFTERWARDS) if afterwards else \
+            Verdict(question, None, "nothing was uploaded after the undo")
     if unread:
         return Verdict(question, None, f"{len(unread)} of {len(acknowledged)} could not be read back")
     return Verdict(question, True, f"{len(acknowledged)} of {len(operations)} uploads were acknowledged, and "

@@ -88,7 +88,7 @@ def _lifecycle() -> Lifecycle:
     return Lifecycle(
         drain={Drain.DATA: maintenance.drain},
         resume={Resume.CLIENTS: maintenance.resume},
-        depart={Forget.MEMBERS: departure.forget, Forget.RECORDS: departure.delete_compute_queues},
+        depart={Forget.MEMBERS: departure.forget, Forget.RECORDS: departure.delete_rpc_queues},
         stop=Stop(erase=emptying(artifacts.DATADIR)),
         restore=Skip("its dataset is enough"),
         upgrade=Upgrade(stop_first=True),

@@ -1,4 +1,4 @@
-"""Take brokers out of the RabbitMQ cluster, with their quorum queue replicas, and delete computes' queues.
+"""Take brokers out of the RabbitMQ cluster, with their quorum queue replicas, and delete nodes' RPC queues.
 
 A reinstalled broker must be forgotten too. The others would refuse it, because it does not know of them.
 """
@@ -20,13 +20,15 @@ from fournines.blueprint.scripts import source
 from fournines.blueprint.snapshot import Probe, Unreadable
 from fournines.blueprint.steps import Step
 from fournines.cluster.topology import COMPUTE
+from fournines.layers.common import backends
 from fournines.layers.common.departure import Departure, Split
 from fournines.layers.common.layer import Site
 from fournines.layers.rabbitmq import artifacts, health
 from fournines.layers.rabbitmq.health import RETRIED
 
 PLACEMENT = "messaging.placement"
-COMPUTE_QUEUES = "messaging.compute queues"
+RPC_QUEUES = "messaging.rpc queues"
+_TOPICS = "compute(-alt)?|conductor|scheduler|cinder-[a-z]+"
 _END_OF_LIST = "end"   # erl_call prints nothing and exits with 0 if the query fails
 _TOOL_S = 600.0   # every queue changes its members by a Raft round
 
@@ -110,24 +112,31 @@ def _steps(members: Split, name: str) -> tuple[Step, ...]:
         healthy=health.SERVES, needs=(shrink.name,))
 
 
-def delete_compute_queues(site: Site, departure: Departure) -> Work:
-    """The RPC queues of a removed nova-compute never expire, unlike its reply and fanout queues."""
+def delete_rpc_queues(site: Site, departure: Departure) -> Work:
+    """The RPC queues of a removed node's daemons never expire, unlike their reply and fanout queues."""
     computes = departure.split(departure.before.with_role(COMPUTE)).names
-    if departure.returns or not computes or site.cluster.pattern("messaging") == "active-passive":
-        return Work()
     brokers = departure.split(departure.before.controllers)
-    pattern = f"^compute(-alt)?[.]({'|'.join(computes)})([.]|$)"   # Nova's host may be an FQDN
+    names = tuple(dict.fromkeys((*brokers.names, *computes)))
+    if departure.returns or not names or site.cluster.pattern("messaging") == "active-passive":
+        return Work()
+    # A host may be an FQDN. Cinder adds @ and a back end, also to the cluster's name, whose queue must stay.
+    ending = "[.]" if site.cluster.name in names else "[.@]"
+    pattern = f"^({_TOPICS})[.]({'|'.join(names)})({ending}|$)"
+    hosts = dict.fromkeys((backends.VIRTUAL_HOST, site.cluster.specs.messaging.rpc_virtual_host))
+    listed = ", ".join(f'<<"{host}">>' for host in hosts)
     question = ('ready = rabbit_boot_state:get(), [io:format("~s~n", [Name])'
-                ' || {resource, <<"/">>, _, Name} <- rabbit_amqqueue:list_names(),'
-                f' re:run(Name, "{pattern}") =/= nomatch], io:put_chars("{_END_OF_LIST}").\n')
-    probe = Probe(COMPUTE_QUEUES, _ask(site, brokers.staying, question), _parse_queues)
-    delete = (f"rabbitmqctl --silent list_queues name | sed -nE {shlex.quote(f'/{pattern}/p')}"
-              " | xargs -rn1 rabbitmqctl delete_queue")
+                " || {resource, Host, _, Name} <- rabbit_amqqueue:list_names(),"
+                f' lists:member(Host, [{listed}]), re:run(Name, "{pattern}") =/= nomatch],'
+                f' io:put_chars("{_END_OF_LIST}").\n')
+    probe = Probe(RPC_QUEUES, _ask(site, brokers.staying, question), _parse_queues)
+    delete = (f'rabbitmqctl --silent -p "$0" list_queues name | sed -nE {shlex.quote(f"/{pattern}/p")}'
+              ' | xargs -rn1 rabbitmqctl -p "$0" delete_queue')
     step = brokers.step(
-        f"messaging: delete the RPC queues of {name_list(computes)}",
-        "a later compute of the same name would get the requests in them",
-        lambda _: (Run(("bash", "-o", "pipefail", "-c", delete), timeout_s=_TOOL_S),),
-        done=Fact(COMPUTE_QUEUES, desired=()), healthy=health.SERVES)
+        f"messaging: delete the RPC queues of {name_list(names)}",
+        "a later node of the same name would get the requests in them",
+        lambda _: tuple(Run(("bash", "-o", "pipefail", "-c", delete, host), timeout_s=_TOOL_S)
+                        for host in hosts),
+        done=Fact(RPC_QUEUES, desired=()), healthy=health.SERVES)
     return Work((step,), (probe,))
 
 

@@ -127,7 +127,7 @@ def _divert_unit(site: Site) -> NodeFile:
     document = systemd.document({
         "Unit": {"Description": "Keeps Cinder's backups away from %i (written by Fournines)"},
         "Service": {"Type": "notify", "User": "cinder", "Group": "cinder", "WorkingDirectory": "~",
-                    "ExecStart": f"{command} %i", "RuntimeMaxSec": 3600}})
+                    "ExecStart": f"{command} %i", "TimeoutStartSec": 600, "RuntimeMaxSec": 3600}})
     return NodeFile(units.path(DIVERT_UNIT.format("")), systemd.emit(document).encode())
 
 
