@@ -31,7 +31,7 @@ from fournines.layers import LAYERS
 from fournines.transport.channel import Transport
 from fournines.transport.node import Node
 
-_TIMEOUT = re.compile(r"no answer \([^;]*(not done within|timed out)")
+_TIMEOUT = re.compile(r"no answer \([^;]*(not done within|timed out|no response within)")
 
 
 class Powered(Protocol):

@@ -43,8 +43,13 @@ class Wanted(NamedTuple):
     snapshot: int
 
 
+STILL_A_CLONE = Wanted("none", 0)
+
+
 def take_snapshot(ceph: Any, settings: Settings, name: Name) -> Wanted | None:
     """None for an image that is still being uploaded."""
+    if not site_images.is_flat(ceph, name):
+        return STILL_A_CLONE
     with opened(ceph, name) as image:
         if name.pool == settings.pools[0]:
             uploaded = [each["id"] for each in image.list_snaps() if each["name"] == site_images.UPLOADED]

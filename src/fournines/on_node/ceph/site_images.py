@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import errno
+import json
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
@@ -61,7 +63,7 @@ def for_each(images: Sequence[Name],
 
 def with_parents_first(images: Sequence[Name],
                        action: Callable[[Name], Result]) -> tuple[dict[Name, Result], dict[Name, str]]:
-    """Like ``for_each``, for an action that fails on a clone until it has succeeded on the parent."""
+    """Like ``for_each``, for an action that fails on an image until it has succeeded on a related one."""
     results, errors = for_each(images, action)
     while errors:
         more, errors = for_each(list(errors), action)
@@ -84,8 +86,27 @@ def global_id(image: Any) -> str:
     return str(image.mirror_image_get_info()["global_id"])
 
 
+def is_flat(ceph: Any, name: Name) -> bool:
+    """If it is a clone, Ceph's manager is asked to flatten it, and any copy of it is given up.
+
+    rbd-mirror corrupts a clone: of an object that is first written after a mirror snapshot, the copy lacks
+    the parent's data. See https://tracker.ceph.com/issues/61891."""
+    with opened(ceph, name) as image:
+        if not image.overlap():
+            return True
+        has_copy = is_mirrored(image)
+    if has_copy:
+        with opened(ceph, name, to_change=True) as image:
+            image.mirror_image_disable(False)
+    request = {"prefix": "rbd task add flatten", "image_spec": str(name)}
+    status, _, reason = ceph.mgr_command(json.dumps(request), b"")
+    if status not in (0, -errno.ENOENT):   # the image or its parent has just gone
+        raise library("rbd").Error(f"cannot flatten it: {reason}")
+    return False
+
+
 def enable(image: Any) -> None:
-    """It takes the first mirror snapshot."""
+    """Only for an image that ``is_flat``. It takes the first mirror snapshot."""
     image.mirror_image_enable(library("rbd").RBD_MIRROR_IMAGE_MODE_SNAPSHOT)
 
 

@@ -113,18 +113,19 @@ def hand_over(ceph: Any, settings: Settings) -> None:
             last = site_images.mirror_snapshots(image)[-1]
         return copy is not None and copy["primary_snap_id"] == last["id"]
 
-    def wait(standby: Any, images: list[Name]) -> None:
+    def wait(images: list[Name], holds: Callable[[Name], bool]) -> None:
         while images:
-            arrived, errors = for_each(images, partial(has_arrived, standby))
-            if images := [*errors, *(name for name in arrived if not arrived[name])]:
+            found, errors = for_each(images, holds)
+            if images := [*errors, *(name for name in found if not found[name])]:
                 time.sleep(POLL_S)
 
     every = site_images.names(ceph, settings.pools)
     with connected(settings.other) as standby:
+        wait(every, partial(site_images.is_flat, ceph))
         _on_all(every, enable)
-        wait(standby, every)   # rbd-mirror begins no copy of an image that is demoted
+        wait(every, partial(has_arrived, standby))   # rbd-mirror begins no copy of an image that is demoted
         _on_all(every, demote)
-        wait(standby, every)
+        wait(every, partial(has_arrived, standby))
 
 
 def _discard(ceph: Any, name: Name) -> None:

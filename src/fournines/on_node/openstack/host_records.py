@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import json
 import sys
+from concurrent.futures import ThreadPoolExecutor
 
 from fournines.on_node.lib import commands, polling
 from fournines.on_node.lib.errors import Refused, reported
@@ -61,9 +62,14 @@ def delete(cloud: Cloud, project: str) -> None:
         except ApiError as refusal:
             if refusal.status != 404:   # the agents of one chassis go together
                 raise
-    for each in cloud.of_hosts("cinder", f"/v3/{project}/os-services", "services"):   # it has no API for this
-        commands.run("runuser", "-u", "cinder", "--", "cinder-manage", "service", "remove", each["binary"],
-                     each["host"], timeout_s=None)
+    with ThreadPoolExecutor(3) as pool:   # each command needs seconds to start
+        list(pool.map(remove_from_cinder, cloud.of_hosts("cinder", f"/v3/{project}/os-services", "services")))
+
+
+def remove_from_cinder(service: Json) -> None:
+    """It has no API for this."""
+    commands.run("runuser", "-u", "cinder", "--", "cinder-manage", "service", "remove", service["binary"],
+                 service["host"], timeout_s=None)
 
 
 def delete_provider(cloud: Cloud, provider: str) -> None:

@@ -92,9 +92,11 @@ def _driver(backend: VolumeBackend) -> str:
 def _location(cluster: Cluster, backend: VolumeBackend) -> Section:
     if backend.pool:
         user = backends.ceph_user(cluster, "cinder")
+        # A standby's clones are flattened, after which Cinder would never delete their parent's snapshot.
+        no_clones = {"rbd_max_clone_depth": 0} if cluster.sites else {}
         return {"rbd_pool": backends.ceph_pool(cluster, backend.pool), "rbd_ceph_conf": backends.CEPH_CONFIG,
                 "rbd_user": user, "rbd_secret_uuid": backends.libvirt_secret(cluster, user),
-                "report_discard_supported": True}
+                "report_discard_supported": True, **no_clones}
     if backend.nfs:
         host, _, path = backend.nfs.partition(":")
         # Snapshots, and so backups of attached volumes, need root's access to the share.

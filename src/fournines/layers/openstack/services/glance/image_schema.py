@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Mapping
 
 from fournines.blueprint.files import NodeFile
 from fournines.cluster.topology import Cluster
@@ -10,7 +11,7 @@ from fournines.cluster.topology import Cluster
 _PATH = "/etc/glance/schema-image.json"
 _TEXT = {"type": "string"}
 _IMAGE = {"type": ["null", "string"], "pattern": "^[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}$"}
-_PROPERTIES = {
+_PROPERTIES: dict[str, tuple[str, Mapping[str, object]]] = {
     "architecture": ("The CPU that the image is for, such as x86_64 or aarch64.", _TEXT),
     "cinder_encryption_key_deletion_policy": (
         "Whether Glance deletes the key with the image.",
