@@ -23,6 +23,9 @@ def test_the_standby_takes_over_and_hands_back_without_a_loss(plane: ControlPlan
     assert (refused.code, "is still up" in refused.err) == (1, True)
     before = plane.file.read_text()
     assert max(drill(plane)["lost_s"].values()) <= 60
+    disks = plane.succeed("lab", "exec", "--cluster", f"{plane.file}:second", "dr1", "--",
+                          "rbd", "ls", "--long", "--format=json", "vms")
+    assert {"parent" in each for each in json.loads(disks.out)} == {False}, "rbd-mirror corrupts clones"
     assert plane.file.read_text() == before.replace("primary: first", "primary: second")
     assert "is the primary already" in plane.succeed("site", "promote", "second", plane.file, "--yes").err
     plane.assert_no_plan()
