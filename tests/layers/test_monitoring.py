@@ -87,9 +87,9 @@ CAUSES = {
                     f"rabbitmq_alarms_free_disk_space_watermark{{{NODE}}}": ("0", "1")},
     "CephError": {f'ceph_health_detail{{{NODE},name="OSD_FULL",severity="HEALTH_ERR"}}': ("0", "1")},
     "CephWarning": {f"ceph_health_status{{{NODE}}}": ("0", "1")},
-    "StandbyLags": {f'fournines_copy_copied_timestamp_seconds{{{NODE},part="disks"}}': ("0+60", "0"),
-                    f'fournines_copy_max_lag_seconds{{{NODE},part="disks"}}': ("300", "300")},
-    "StandbyLacksDisks": {f'fournines_copy_missing_disks{{{NODE},part="disks"}}': ("0", "2")},
+    "StandbyLags": {f'standby_copy_copied_timestamp_seconds{{{NODE},part="disks"}}': ("0+60", "0"),
+                    f'standby_copy_max_lag_seconds{{{NODE},part="disks"}}': ("300", "300")},
+    "StandbyLacksDisks": {f'standby_copy_missing_disks{{{NODE},part="disks"}}': ("0", "2")},
     "CertificateExpires": {f"probe_ssl_earliest_cert_expiry{{{NODE}}}": ("2000000", "1700000")},
     "ExporterDown": {f'up{{{NODE},job="ceph"}}': ("1", "0")},
 }

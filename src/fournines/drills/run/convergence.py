@@ -99,7 +99,6 @@ async def confirm(env: Environment, found: Convergence, folder: RunFolder, heale
         polls.append(health)
         folder.write_health("after.json", health)
 
-    progress("checking the whole cluster")
     keep(await env.health(gently=False))
     if found.healthy_s is None or not polls[0].broken:
         return found

@@ -96,11 +96,11 @@ ALERTS = (
     Alert("CephWarning", WARNING, "15m", "max by (cluster) (ceph_health_status) == 1", "Ceph has a warning",
           "Run ceph health detail on a controller.", (NODE_DOWN,)),
     Alert("StandbyLags", WARNING, "5m",
-          "time() - max by (cluster, part) (fournines_copy_copied_timestamp_seconds)"
-          " > max by (cluster, part) (fournines_copy_max_lag_seconds)",
+          "time() - max by (cluster, part) (standby_copy_copied_timestamp_seconds)"
+          " > max by (cluster, part) (standby_copy_max_lag_seconds)",
           "the standby site's copy of the {{ $labels.part }} is older than max_lag",
           "Run fournines status, and fournines verify FILE:standby. Check the link between the sites."),
-    Alert("StandbyLacksDisks", WARNING, "15m", "max by (cluster) (fournines_copy_missing_disks) > 0",
+    Alert("StandbyLacksDisks", WARNING, "15m", "max by (cluster) (standby_copy_missing_disks) > 0",
           "the standby site has no copy of {{ $value }} disks", "Run fournines status for the reasons."),
     Alert("CertificateExpires", WARNING, "15m",
           "(min by (cluster) (probe_ssl_earliest_cert_expiry) - time()) / 86400 < 21",

@@ -180,7 +180,7 @@ def metrics(part: str, report: dict[str, Any] | None, max_lag_s: float) -> str:
     """A time and not an age, so that a copy that no longer runs lags too."""
     found = {"copied_timestamp_seconds": report["copied_s"] if report else 0, "max_lag_seconds": max_lag_s,
              "missing_disks": len((report or {}).get("not_covered", ()))}
-    return "".join(f'fournines_copy_{name}{{part="{part}"}} {value}\n' for name, value in found.items())
+    return "".join(f'standby_copy_{name}{{part="{part}"}} {value}\n' for name, value in found.items())
 
 
 def publish(part: str) -> None:
