@@ -48,7 +48,7 @@ STILL_A_CLONE = Wanted("none", 0)
 
 def take_snapshot(ceph: Any, settings: Settings, name: Name) -> Wanted | None:
     """None for an image that is still being uploaded."""
-    if not site_images.is_flat(ceph, name):
+    if not site_images.ensure_flat(ceph, name):
         return STILL_A_CLONE
     with opened(ceph, name) as image:
         if name.pool == settings.pools[0]:

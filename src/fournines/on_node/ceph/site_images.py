@@ -86,8 +86,8 @@ def global_id(image: Any) -> str:
     return str(image.mirror_image_get_info()["global_id"])
 
 
-def is_flat(ceph: Any, name: Name) -> bool:
-    """If it is a clone, Ceph's manager is asked to flatten it, and any copy of it is given up.
+def ensure_flat(ceph: Any, name: Name) -> bool:
+    """Whether it has no parent. Otherwise any copy is given up, and Ceph's manager is asked to flatten it.
 
     rbd-mirror corrupts a clone: of an object that is first written after a mirror snapshot, the copy lacks
     the parent's data. See https://tracker.ceph.com/issues/61891."""
@@ -106,7 +106,7 @@ def is_flat(ceph: Any, name: Name) -> bool:
 
 
 def enable(image: Any) -> None:
-    """Only for an image that ``is_flat``. It takes the first mirror snapshot."""
+    """Only once ``ensure_flat`` is true. It takes the first mirror snapshot."""
     image.mirror_image_enable(library("rbd").RBD_MIRROR_IMAGE_MODE_SNAPSHOT)
 
 

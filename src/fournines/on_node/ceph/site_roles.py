@@ -121,7 +121,7 @@ def hand_over(ceph: Any, settings: Settings) -> None:
 
     every = site_images.names(ceph, settings.pools)
     with connected(settings.other) as standby:
-        wait(every, partial(site_images.is_flat, ceph))
+        wait(every, partial(site_images.ensure_flat, ceph))
         _on_all(every, enable)
         wait(every, partial(has_arrived, standby))   # rbd-mirror begins no copy of an image that is demoted
         _on_all(every, demote)
