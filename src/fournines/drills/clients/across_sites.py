@@ -73,14 +73,21 @@ async def write(tenant: TenantSettings) -> None:
 async def await_api(account: KeystoneSettings, tenant: TenantSettings, credential: dict[str, str]) -> None:
     """With the application credential, through the catalog."""
     identity = {"methods": ["application_credential"], "application_credential": credential}
+    session = Session(replace(account, auth={"identity": identity}))
+    paths = {"compute": f"/servers/{tenant.server_id}", "network": "/networks", "volume": "/volumes"}
+    async with session.web:
+        for service, path in paths.items():
+            await _await_answer(session, service, path)
+    tell(api=True)
+
+
+async def _await_answer(session: Session, service: str, path: str) -> None:
+    """The token is kept, because a login for each attempt would take CPU from the services that start."""
     while True:
-        session = Session(replace(account, auth={"identity": identity}))
         with contextlib.suppress(ApiError, httpx.HTTPError, TimeoutError):
-            async with session.web, asyncio.timeout(LOGIN_S):
-                await session.request("GET", "compute", f"/servers/{tenant.server_id}")
-                await session.request("GET", "network", "/networks")
-                await session.request("GET", "volume", "/volumes")
-                return tell(api=True)
+            async with asyncio.timeout(LOGIN_S):
+                await session.request("GET", service, path)
+                return
         await asyncio.sleep(RETRY_S)
 
 
