@@ -14,6 +14,7 @@ from urllib.parse import quote
 from fournines.blueprint.node_names import name_list
 from fournines.blueprint.operation import Work
 from fournines.blueprint.reasons import listed, of_nodes
+from fournines.cluster.topology import SECOND
 from fournines.durable import make_private_directory, write_durably
 from fournines.engine.apply import ActionOutcome
 from fournines.engine.events import Event, NodeSkipped, OperationBegan, OperationEnded, StageBegan
@@ -154,6 +155,8 @@ class _Unfinished:
     @staticmethod
     def of(opened: Opened, operation: Operation, location: Location) -> _Unfinished:
         name = quote(operation.name, safe="")[:200]
+        if (sites := opened.cluster.sites) and sites.own == SECOND:   # both sites share the state directory
+            name += ".second"
         path = opened.state / "operations" / f"{name}.{location.via}.json"
         return _Unfinished(path, location.is_newer_than)
 
