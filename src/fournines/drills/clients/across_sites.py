@@ -82,12 +82,18 @@ async def await_api(account: KeystoneSettings, tenant: TenantSettings, credentia
 
 
 async def _await_answer(session: Session, service: str, path: str) -> None:
-    """The token is kept, because a login for each attempt would take CPU from the services that start."""
+    """A login for each attempt would take CPU from the services that start. It is repeated only if nothing
+    answers, because Keystone starts with the other site's endpoints in its catalog."""
+    needs_login = False
     while True:
-        with contextlib.suppress(ApiError, httpx.HTTPError, TimeoutError):
+        try:
             async with asyncio.timeout(LOGIN_S):
+                if needs_login:
+                    await session.log_in()
                 await session.request("GET", service, path)
                 return
+        except (ApiError, httpx.HTTPError, TimeoutError) as problem:
+            needs_login = not isinstance(problem, ApiError)
         await asyncio.sleep(RETRY_S)
 
 
