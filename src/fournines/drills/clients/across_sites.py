@@ -1,7 +1,8 @@
 """The tenant of ``site drill``, as a process that can enter a site's network.
 
-Its first argument is the command. Standard input has its settings as JSON. It prints one JSON object on each
-line, with the time in ``at_s``.
+Its first argument is the command. Standard input has its settings as one line of JSON, and its end ends the
+process, so that a killed drill leaves no writer. It prints one JSON object on each line, with the time in
+``at_s``.
 
     credential   create an application credential
     write        write rising numbers to the instance's root disk and its volume, and print each that is safe
@@ -14,7 +15,9 @@ import asyncio
 import contextlib
 import itertools
 import json
+import os
 import sys
+import threading
 import time
 from dataclasses import replace
 from typing import Any
@@ -118,5 +121,12 @@ async def main(command: str, given: dict[str, Any]) -> None:
         await asyncio.gather(await_api(account, tenant, given["credential"]), await_instance(tenant))
 
 
+def _exit_with_drill() -> None:
+    os.read(sys.stdin.fileno(), 1)
+    os._exit(1)
+
+
 if __name__ == "__main__":
-    asyncio.run(main(sys.argv[1], json.load(sys.stdin)))
+    settings = json.loads(sys.stdin.readline())
+    threading.Thread(target=_exit_with_drill, daemon=True).start()
+    asyncio.run(main(sys.argv[1], settings))

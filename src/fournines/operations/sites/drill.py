@@ -150,9 +150,7 @@ def _client(site: Opened, command: str, tenant: TenantSettings, credential: Mapp
             on_line(printed[-1])
 
     with subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
-        assert process.stdin is not None
-        with process.stdin:
-            json.dump(given, process.stdin)
+        print(json.dumps(given), file=process.stdin, flush=True)
         reading = threading.Thread(target=read, args=(process.stdout,))
         reading.start()
         try:
