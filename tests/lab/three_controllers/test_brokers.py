@@ -15,6 +15,7 @@ from fournines.drills.faults import memory_limit
 from fournines.layers.rabbitmq import health
 from fournines.layers.rabbitmq.artifacts import BROKER_UNIT, CHECKPOINT_ENTRIES, WATCHDOG_UNIT, query_address
 from fournines.on_node.rabbitmq import broker_guard
+from fournines.on_node.rabbitmq.restart_reasons import PARTITIONED_S, Reason
 from fournines.operations.context import open_cluster
 from fournines.transport.pipe import PipeNode
 from fournines.transport.transport import CommandTransport
@@ -101,7 +102,7 @@ def test_erlang_preloads_all_code_before_rabbitmq_starts(plane: ControlPlane) ->
 
 def test_the_watchdog_kills_a_broker_that_never_finishes_starting(plane: ControlPlane) -> None:
     """As after some partitions, Erlang's global name server does not answer."""
-    acted = logs_from_now(plane, "ctl3", broker_guard.Reason.SYNCHRONIZING.value)
+    acted = logs_from_now(plane, "ctl3", Reason.SYNCHRONIZING.value)
     on(plane.lab, "ctl3", "rabbitmqctl", "eval",
        "rabbit:stop(), sys:suspend(global_name_server), spawn(fun() -> rabbit:start() end).")
     eventually(acted, "its watchdog acts")
@@ -111,7 +112,7 @@ def test_the_watchdog_kills_a_broker_that_never_finishes_starting(plane: Control
 def test_the_watchdog_kills_a_broker_that_gets_no_tables_from_its_peers(
         plane: ControlPlane) -> None:
     """Seen once after packet loss. Here a peer holds a table lock for as long as this broker lives."""
-    acted = logs_from_now(plane, "ctl3", broker_guard.Reason.WITHOUT_TABLES.value)
+    acted = logs_from_now(plane, "ctl3", Reason.WITHOUT_TABLES.value)
     on(plane.lab, "ctl3", "rabbitmqctl", "stop_app")
     on(plane.lab, "ctl1", "rabbitmqctl", "eval", """
         Keep = fun() -> mnesia:write_lock_table(rabbit_durable_queue), monitor_node(rabbit@ctl3, true),
@@ -124,7 +125,7 @@ def test_the_watchdog_kills_a_broker_that_gets_no_tables_from_its_peers(
 
 def test_a_broker_whose_start_has_failed_is_restarted_and_one_that_was_stopped_is_not(
         plane: ControlPlane) -> None:
-    acted = logs_from_now(plane, "ctl3", broker_guard.Reason.START_FAILED.value)
+    acted = logs_from_now(plane, "ctl3", Reason.START_FAILED.value)
     main_pid = ("systemctl", "show", "--property=MainPID", BROKER_UNIT)
     before = on(plane.lab, "ctl3", *main_pid)
     on(plane.lab, "ctl3", "rabbitmqctl", "stop_app")
@@ -149,7 +150,7 @@ def test_a_broker_low_on_disk_is_stopped_until_there_is_room(
 def test_a_broker_low_on_memory_restarts_unless_it_has_unreplicated_messages(
         plane: ControlPlane) -> None:
     ask = partial(evaluate, plane, "ctl3")
-    acted = logs_from_now(plane, "ctl3", broker_guard.Reason.MEMORY_ALARM.value)
+    acted = logs_from_now(plane, "ctl3", Reason.MEMORY_ALARM.value)
     name = 'rabbit_misc:r(<<"/">>, queue, <<"only here">>)'
     ask(f'rabbit_amqqueue:declare({name}, false, false, [{{<<"x-queue-type">>, longstr, <<"classic">>}}], '
         'none, <<"test">>).')
@@ -181,13 +182,13 @@ def test_a_channel_opened_before_an_election_works_after_it(plane: ControlPlane)
 
 def test_a_past_partition_is_cleared_once_no_other_broker_is_leaving(plane: ControlPlane) -> None:
     """Mnesia reports a partition when two brokers reconnect, and RabbitMQ keeps that report."""
-    acted = logs_from_now(plane, "ctl2", broker_guard.Reason.WAS_PARTITIONED.value)
+    acted = logs_from_now(plane, "ctl2", Reason.WAS_PARTITIONED.value)
     noted = "rabbit_node_monitor:partitions()."
     assert on(plane.lab, "ctl3", "rabbitmqctl", "eval", broker_guard.TURN).startswith("true")
     on(plane.lab, "ctl2", "rabbitmqctl", "eval", "rabbit_node_monitor ! {mnesia_system_event, "
        "{inconsistent_database, running_partitioned_network, 'rabbit@ctl1'}}.")
     assert "rabbit@ctl1" in on(plane.lab, "ctl2", "rabbitmqctl", "eval", noted)
-    time.sleep(2 * broker_guard.PARTITIONED_S)
+    time.sleep(2 * PARTITIONED_S)
     assert not acted()
     on(plane.lab, "ctl3", "rabbitmqctl", "eval", "persistent_term:erase(fournines_leaving).")
     eventually(acted, "its watchdog acts")
@@ -217,7 +218,7 @@ async def test_a_replica_that_is_away_briefly_is_not_reported(plane: ControlPlan
 def test_in_a_partial_partition_the_higher_priority_broker_continues(plane: ControlPlane) -> None:
     """RabbitMQ pauses both. No clients run, because on a saturated host a broker takes minutes to start."""
     evaluate(plane, "ctl3", DECLARE_KEPT)
-    acted = logs_from_now(plane, "ctl1", broker_guard.Reason.OUTRANKS.value)
+    acted = logs_from_now(plane, "ctl1", Reason.OUTRANKS.value)
     peer = open_cluster(plane.file).cluster.node("ctl2").replication
     on(plane.lab, "ctl1", "nft", "add table ip test;",
        "add chain ip test incoming { type filter hook input priority 0; };",

@@ -9,14 +9,8 @@ from pathlib import Path
 import pytest
 
 from fournines.on_node.rabbitmq import broker_guard
-from fournines.on_node.rabbitmq.broker_guard import (
-    AWAY_S,
-    HUNG_S,
-    PARTITIONED_S,
-    Answer,
-    Watch,
-    has_room_again,
-)
+from fournines.on_node.rabbitmq.broker_guard import has_room_again
+from fournines.on_node.rabbitmq.restart_reasons import AWAY_S, HUNG_S, PARTITIONED_S, Answer, Watch
 
 HEALTHY, ALONE = Answer(running=3, members=3), Answer(running=1, members=3)
 SILENT, SYNCING, BOOTING = Answer(), Answer(syncing=True), Answer()
