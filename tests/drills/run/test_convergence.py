@@ -38,9 +38,10 @@ def env(healths: Iterator[Health], works: Iterator[Work]) -> Environment:
     return Environment(small_cluster(), {}, {}, health, lambda run: ClientSettings("192.0.2.1"), work=work)
 
 
-async def converged(healths: list[Health], works: list[Work], within_s: float = 60.0) -> Convergence:
+async def converged(healths: list[Health], works: list[Work], within_s: float = 60.0,
+                    progress=print) -> Convergence:
     return await converge(env(iter(healths), iter(works)), ClientSettings("192.0.2.1"), Work({"q": 1}, {}),
-                          0.0 if not within_s else 1e9, within_s)
+                          0.0 if not within_s else 1e9, within_s, progress)
 
 
 @pytest.fixture(autouse=True)
@@ -75,12 +76,19 @@ async def test_a_service_that_stays_stalled_is_named() -> None:
     assert found.because == "not within 0 s: the queue q has 0 of its 1 consumers"
 
 
+async def test_a_long_wait_says_what_is_missing(monkeypatch) -> None:
+    monkeypatch.setattr(convergence, "PROGRESS_S", 0.0)
+    told = []
+    await converged([HEALTHY, HEALTHY], [Work({"q": 0}, {}), Work({"q": 1}, {})], progress=told.append)
+    assert told == ["not yet healthy: the queue q has 0 of its 1 consumers"]
+
+
 async def test_a_late_agent_report_is_awaited() -> None:
     """Its last report is from before the undo, although its API lists it as up."""
     before, healed_s = Work({}, {}, {"an agent": 4}), time.monotonic() - 20.0
     works = iter([Work({}, {}, {"an agent": 24}), Work({}, {}, {"an agent": 1})])
     here = env(iter([HEALTHY, HEALTHY]), works)
-    found = await converge(here, ClientSettings("192.0.2.1"), before, healed_s, 60.0)
+    found = await converge(here, ClientSettings("192.0.2.1"), before, healed_s, 60.0, print)
     assert (found.truth, found.missing_s) == (True, None)
     assert found.last == "an agent has not reported since the undo"
     assert next(works, None) is None
@@ -90,7 +98,7 @@ async def test_a_late_agent_report_is_awaited() -> None:
 async def test_an_agent_is_missing_once_its_api_lists_it_as_down(reports: dict[str, int],
                                                                  truth: bool | None) -> None:
     here, before = env(iter([HEALTHY]), iter([Work({}, {}, reports)])), Work({}, {}, {"an agent": 4})
-    found = await converge(here, ClientSettings("192.0.2.1"), before, time.monotonic() - 60.0, 0.0)
+    found = await converge(here, ClientSettings("192.0.2.1"), before, time.monotonic() - 60.0, 0.0, print)
     assert found.truth is truth
     assert "an agent" in found.because
 

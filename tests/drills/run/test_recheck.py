@@ -67,14 +67,14 @@ async def test_a_new_failure_during_the_wait_is_found(env: Environment, world: W
         return await env.recheck(wanting)
 
     found = await converge(replace(env, recheck=recheck), ClientSettings("192.0.2.1"), Work({}, {}),
-                           time.monotonic(), 60.0)
+                           time.monotonic(), 60.0, print)
     assert desired == [[], [READY], [READY], [HAS_ACCOUNT], [HAS_ACCOUNT]]
     assert (found.truth, HAS_ACCOUNT in found.last) == (True, True)
 
 
 async def test_the_last_poll_is_a_full_check(env: Environment, world: World) -> None:
     world.changes()
-    found = await converge(env, ClientSettings("192.0.2.1"), Work({}, {}), time.monotonic(), 0.5)
+    found = await converge(env, ClientSettings("192.0.2.1"), Work({}, {}), time.monotonic(), 0.5, print)
     assert (found.truth, READY in found.because) == (False, True)
     assert world.nodes["ctl1"].asked[-1] == ACCOUNT
 

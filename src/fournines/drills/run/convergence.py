@@ -23,7 +23,7 @@ from fournines.drills.run.preflight import Progress, wait_until_healthy
 from fournines.drills.store.writer import RunFolder
 from fournines.errors import GateTimeout
 
-POLL_S = 2.0
+POLL_S, PROGRESS_S = 2.0, 60.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,12 +58,12 @@ class Convergence:
 
 
 async def converge(env: Environment, settings: ClientSettings, before: Work, healed_s: float,
-                   within_s: float) -> Convergence:
+                   within_s: float, progress: Progress) -> Convergence:
     """Poll until the cluster is healthy, or until ``within_s`` after ``healed_s``.
 
     The first and the last poll run all cheap checks, and the others only the failing ones.
     """
-    missing_s, last = None, ""
+    missing_s, last, told_s = None, "", time.monotonic()
     wanting: Sequence[Invariant] = ()
     while True:
         asked_s = time.monotonic()
@@ -81,6 +81,9 @@ async def converge(env: Environment, settings: ClientSettings, before: Work, hea
         missing_s, last = asked_s if certain else missing_s, missing
         if is_last:
             return replace(_never(within_s, missing_s, missing, certain=certain), timed_out=health.timed_out)
+        if seen_s - told_s >= PROGRESS_S:
+            progress(f"not yet healthy: {missing}")
+            told_s = seen_s
         await asyncio.sleep(POLL_S)
 
 
@@ -99,6 +102,7 @@ async def confirm(env: Environment, found: Convergence, folder: RunFolder, heale
         polls.append(health)
         folder.write_health("after.json", health)
 
+    progress("running all checks")
     keep(await env.health(gently=False))
     if found.healthy_s is None or not polls[0].broken:
         return found

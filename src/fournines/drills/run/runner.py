@@ -297,7 +297,8 @@ class _Run(ClientRun):
                        healed_s: float) -> float:
         began_s = before.began_s
         self._tell(f"waiting up to {self._drill.converge_s:g} s until the cluster is healthy again")
-        converged = await converge(self._env, self._settings, before.work, healed_s, self._drill.converge_s)
+        converged = await converge(self._env, self._settings, before.work, healed_s, self._drill.converge_s,
+                                   self._tell)
         if self._settings.tenant is not None and converged.truth:   # instances may still be booting
             self._start_task(clients, SERVER)
             await clients.settled(self._drill.converge_s, self._tell)
@@ -382,7 +383,7 @@ class _Run(ClientRun):
         """The same fault on the next controller, once the cluster has recovered from the previous one."""
         self._tell("waiting until the cluster is healthy before the next node")
         converged = await converge(self._env, self._settings, work, healed_s,
-                                   TURN_TIMEOUT_S * self._patience)
+                                   TURN_TIMEOUT_S * self._patience, self._tell)
         if not converged.truth:
             return Observation(False, f"{name} was skipped: {converged.because}"), healed_s
         return await self._injector.inject([await finder.node_fault(name, self._fault, "in its turn")])
