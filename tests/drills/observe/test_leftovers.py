@@ -48,6 +48,10 @@ def test_earlier_failures_are_ignored() -> None:
         "ctl2: /var/lib/mysql is 96%",)
 
 
+def test_a_lost_standby_breaks_no_drill_of_the_primary() -> None:
+    assert nothing_broke(BEFORE, after(failed=("fournines-standby-disks.service",))).truth is True
+
+
 def test_failures_of_the_targeted_unit_are_expected() -> None:
     killed = after(trouble=("broker.service: Failed with result 'oom-kill'.",))
     assert nothing_broke(BEFORE, killed).truth is False

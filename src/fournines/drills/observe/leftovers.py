@@ -19,6 +19,7 @@ from fournines.drills.model.drill import Act, Fault
 from fournines.drills.model.verdict import Verdict
 from fournines.engine.compile import Blueprint
 from fournines.errors import Unreachable
+from fournines.layers.ceph import standby
 from fournines.layers.mariadb.artifacts import MARIADB_UNIT
 from fournines.layers.pacemaker.units import COROSYNC_UNIT, PACEMAKER_UNIT
 from fournines.layers.pacemaker.watchdog import UNIT as SBD_UNIT
@@ -29,6 +30,8 @@ DATA = ("/var/lib/mysql", "/var/lib/rabbitmq", "/var/lib/glance", "/var/log")
 # These signals indicate bugs. Drills and watchdogs send SIGKILL.
 TROUBLE = ("dumped core|oom-kill|Out of memory|Failed with result 'core-dump'|"
            "code=(killed|dumped), status=[0-9]+/(SEGV|ABRT|BUS|ILL|FPE|SYS)")
+# They fail whenever the other site is away, and are repeated within minutes. verify reports their lag.
+_COPY_JOBS = tuple(f"{job}.service" for job in standby.JOBS.values())
 _VIEWS_OF_A_MEMBER = 4   # leaving and joining, and two more for a partition or a restart
 
 
@@ -154,7 +157,8 @@ def nothing_broke(before: Everywhere, after: Everywhere, hit: Collection[str] = 
         was = before.get(node)
         if now is not None:
             known = was or Traces({})
-            wrong += [f"{node}: {unit} has failed" for unit in now.failed if unit not in known.failed]
+            wrong += [f"{node}: {unit} has failed" for unit in now.failed
+                      if unit not in (*known.failed, *_COPY_JOBS)]
             told = [line for line in now.trouble if not any(unit in line for unit in hit)]
             full_before = set(map(_directory, known.full))   # the percentage may have changed
             told += [line for line in now.full if _directory(line) not in full_before]
