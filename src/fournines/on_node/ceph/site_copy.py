@@ -50,8 +50,8 @@ def take_snapshot(ceph: Any, settings: Settings, name: Name) -> Wanted | None:
     """None for an image that is still being uploaded."""
     if not site_images.ensure_flat(ceph, name):
         return STILL_A_CLONE
-    with opened(ceph, name) as image:
-        if name.pool == settings.pools[0]:
+    if name.pool == settings.pools[0]:
+        with opened(ceph, name) as image:
             uploaded = [each["id"] for each in image.list_snaps() if each["name"] == site_images.UPLOADED]
             if not uploaded:
                 return None
