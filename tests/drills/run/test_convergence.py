@@ -147,7 +147,7 @@ async def test_a_failing_costly_check_delays_full_redundancy(tmp_path: Path) -> 
     told: list[str] = []
     found = await confirmed(CONVERGED, [replace(ILL, certain=True), ILL, HEALTHY], tmp_path,
                             progress=told.append)
-    assert ["no quorum" in line for line in told] == [True]
+    assert ["no quorum" in line for line in told] == [False, True]
     assert found.missing_s is not None
     assert found.healthy_s is not None
     assert began_s <= found.missing_s <= found.healthy_s
