@@ -14,7 +14,6 @@ from urllib.parse import quote
 from fournines.blueprint.node_names import name_list
 from fournines.blueprint.operation import Work
 from fournines.blueprint.reasons import listed, of_nodes
-from fournines.cluster.topology import SECOND
 from fournines.durable import make_private_directory, write_durably
 from fournines.engine.apply import ActionOutcome
 from fournines.engine.events import Event, NodeSkipped, OperationBegan, OperationEnded, StageBegan
@@ -155,7 +154,7 @@ class _Unfinished:
     @staticmethod
     def of(opened: Opened, operation: Operation, location: Location) -> _Unfinished:
         name = quote(operation.name, safe="")[:200]
-        if (sites := opened.cluster.sites) and sites.own == SECOND:   # both sites share the state directory
+        if opened.cluster.is_second_site:   # both sites share the state directory
             name += ".second"
         path = opened.state / "operations" / f"{name}.{location.via}.json"
         return _Unfinished(path, location.is_newer_than)

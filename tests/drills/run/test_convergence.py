@@ -39,7 +39,7 @@ def env(healths: Iterator[Health], works: Iterator[Work]) -> Environment:
 
 
 async def converged(healths: list[Health], works: list[Work], within_s: float = 60.0,
-                    progress=print) -> Convergence:
+                    progress=silently) -> Convergence:
     return await converge(env(iter(healths), iter(works)), ClientSettings("192.0.2.1"), Work({"q": 1}, {}),
                           0.0 if not within_s else 1e9, within_s, progress)
 
@@ -88,7 +88,7 @@ async def test_a_late_agent_report_is_awaited() -> None:
     before, healed_s = Work({}, {}, {"an agent": 4}), time.monotonic() - 20.0
     works = iter([Work({}, {}, {"an agent": 24}), Work({}, {}, {"an agent": 1})])
     here = env(iter([HEALTHY, HEALTHY]), works)
-    found = await converge(here, ClientSettings("192.0.2.1"), before, healed_s, 60.0, print)
+    found = await converge(here, ClientSettings("192.0.2.1"), before, healed_s, 60.0, silently)
     assert (found.truth, found.missing_s) == (True, None)
     assert found.last == "an agent has not reported since the undo"
     assert next(works, None) is None
@@ -98,7 +98,7 @@ async def test_a_late_agent_report_is_awaited() -> None:
 async def test_an_agent_is_missing_once_its_api_lists_it_as_down(reports: dict[str, int],
                                                                  truth: bool | None) -> None:
     here, before = env(iter([HEALTHY]), iter([Work({}, {}, reports)])), Work({}, {}, {"an agent": 4})
-    found = await converge(here, ClientSettings("192.0.2.1"), before, time.monotonic() - 60.0, 0.0, print)
+    found = await converge(here, ClientSettings("192.0.2.1"), before, time.monotonic() - 60.0, 0.0, silently)
     assert found.truth is truth
     assert "an agent" in found.because
 

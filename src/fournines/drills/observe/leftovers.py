@@ -30,8 +30,6 @@ DATA = ("/var/lib/mysql", "/var/lib/rabbitmq", "/var/lib/glance", "/var/log")
 # These signals indicate bugs. Drills and watchdogs send SIGKILL.
 TROUBLE = ("dumped core|oom-kill|Out of memory|Failed with result 'core-dump'|"
            "code=(killed|dumped), status=[0-9]+/(SEGV|ABRT|BUS|ILL|FPE|SYS)")
-# They fail whenever the other site is away, and are repeated within minutes. verify reports their lag.
-_COPY_JOBS = tuple(f"{job}.service" for job in standby.JOBS.values())
 _VIEWS_OF_A_MEMBER = 4   # leaving and joining, and two more for a partition or a restart
 
 
@@ -149,7 +147,8 @@ def left_as_found(before: Everywhere, after: Everywhere) -> Verdict:
 def nothing_broke(before: Everywhere, after: Everywhere, hit: Collection[str] = ()) -> Verdict:
     """Whether no further unit failed, nothing crashed or ran out of memory, and no disk filled up.
 
-    Journal lines about the units in ``hit`` are expected.
+    Journal lines about the units in ``hit`` are expected. So are failed copies to a standby site, which fail
+    whenever it is away, and are repeated within minutes. ``verify`` reports their lag.
     """
     question = "nothing else failed"
     wrong = []
@@ -158,7 +157,7 @@ def nothing_broke(before: Everywhere, after: Everywhere, hit: Collection[str] = 
         if now is not None:
             known = was or Traces({})
             wrong += [f"{node}: {unit} has failed" for unit in now.failed
-                      if unit not in (*known.failed, *_COPY_JOBS)]
+                      if unit not in (*known.failed, *standby.JOB_UNITS)]
             told = [line for line in now.trouble if not any(unit in line for unit in hit)]
             full_before = set(map(_directory, known.full))   # the percentage may have changed
             told += [line for line in now.full if _directory(line) not in full_before]

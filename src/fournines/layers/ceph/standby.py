@@ -46,6 +46,7 @@ from fournines.on_node.ceph.site_record import (
 COPY, ROLES = "/usr/lib/fournines/site_copy.py", "/usr/lib/fournines/site_roles.py"
 MIRROR_UNIT = f"ceph-rbd-mirror@{USER}.service"
 JOBS = {part: f"fournines-standby-{part}" for part in PARTS}
+JOB_UNITS = tuple(f"{job}.service" for job in JOBS.values())
 TIMERS = tuple(f"{job}.timer" for job in JOBS.values())
 RECORDED, REPORT = "ceph.primary site", "ceph.standby copy"
 _PAIRED, _PAIR = "ceph.is paired", "ceph: mirror the pools with the other site"

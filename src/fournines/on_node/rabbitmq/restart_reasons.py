@@ -7,7 +7,7 @@ brokers and none of them serves, because it is then the last one serving.
 
 Partial partition. Two brokers that cannot reach each other, while a third reaches both, both pause until the
 entire cluster is connected. That leaves the third without a majority. The one that comes first among the
-MEMBERs has priority: it is restarted and joins the third. The other stays paused.
+members has priority: it is restarted and joins the third. The other stays paused.
 
 Stuck boot. After a pause, a broker synchronizes Erlang's ``global`` names and locks, which can hang forever.
 RabbitMQ's workaround sends messages that Erlang 25.1 and later do not understand (rabbitmq-server pull

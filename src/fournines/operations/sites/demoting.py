@@ -39,7 +39,7 @@ def demote() -> Operation:
 
 
 def _stop_copying(context: Context) -> Work:
-    jobs = Run(("systemctl", "stop", *(f"{job}.service" for job in standby.JOBS.values())))
+    jobs = Run(("systemctl", "stop", *standby.JOB_UNITS))
     controllers = context.site.controllers
     return retire("ceph", standby.TIMERS, controllers).then(Work((
         Step("ceph: end the running copies", On.EACH, dict.fromkeys(controllers, (jobs,)),
