@@ -115,6 +115,11 @@ def test_a_node_restarts_only_when_the_other_can_take_over(plane: ControlPlane) 
         assert applied.code == 0, applied.out + applied.err
         both.wait_for_more(FAILOVER_S)
     assert one_at_a_time(applied.events, "membership: restart corosync.service")
+    for node in NODES:   # none was told to stop while it still started the other's resources
+        logged = on(plane.lab, node, "journalctl", "--boot", "--unit=pacemaker", "--output=cat")
+        stopping = logged.rpartition("Stopping pacemaker")[2].partition("Stopped pacemaker")[0]
+        assert "Result of stop operation" in stopping
+        assert "Result of start operation" not in stopping, stopping
     both.lose_nothing()
     plane.wait_healthy()
     for node in NODES:   # a tenth of a second is DRBD's unit, and half of the token is 1.75 s

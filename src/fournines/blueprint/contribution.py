@@ -306,7 +306,7 @@ class Contribution:
     files: Mapping[str, tuple[NodeFile, ...]] = field(default_factory=dict)
     services: tuple[Service, ...] = ()
     gates: Mapping[str, Predicate] = field(default_factory=dict)
-    """Extra readiness conditions for other layers' units, by unit. They must hold on a changed member before
+    """Extra readiness conditions for any layer's units, by unit. They must hold on a changed member before
     the next one is changed."""
     steps: tuple[Step, ...] = ()
     probes: tuple[Probe, ...] = ()

@@ -50,6 +50,7 @@ def _contribute(site: Site) -> Contribution:
                **{name: arbitrator.files(site, "arbitrator") for name in alone}},
         checks=(maintenance.none_drained(site), *procedures.preparing(site)),
         services=procedures.services(site),
+        gates={artifacts.PACEMAKER_UNIT: health.idle(site)},
         steps=procedures.steps(site),
         probes=(*health.probes(site, procedures.desired(site)), *nodelist.probes(site)),
         invariants=health.invariants(site),

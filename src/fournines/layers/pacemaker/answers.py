@@ -20,6 +20,7 @@ from fournines.blueprint.snapshot import Unreadable
 
 QUORUM, LINKS, PACEMAKER = "membership.quorum", "membership.links", "membership.pacemaker"
 COROSYNC_CONF, DEVICE = "membership.corosync_conf", "membership.device"
+CONTROLLER = "membership.controller"
 ARBITRATOR, CERTIFICATES = "membership.arbitrator", "membership.certificates"
 SBD, WATCHDOG_DEVICE, MAY_END = ("membership.sbd", "membership.watchdog_device",
                                  "membership.watchdog_may_end")
@@ -209,15 +210,14 @@ def parse_links(reply: JsonValue) -> Links:
     return Links(connected, tuple(broken))
 
 
-def _monitor(reply: JsonValue) -> etree._Element:
+def _result(reply: JsonValue, tool: str = "crm_mon") -> etree._Element:
     try:
         root = etree.fromstring(replies.stdout(reply).encode(), etree.XMLParser(resolve_entities=False))
     except etree.XMLSyntaxError:
-        raise Unreadable("the output of crm_mon is not XML") from None
+        raise Unreadable(f"the output of {tool} is not XML") from None
     status = root.find("status")
     if status is None or status.get("code") != "0":
-        raise Unreadable("Pacemaker is not "
-                         "running" if status is None else f"crm_mon: {status.get('message')}")
+        raise Unreadable("Pacemaker is not running" if status is None else f"{tool}: {status.get('message')}")
     return root
 
 
@@ -247,7 +247,7 @@ def _controller(root: etree._Element) -> tuple[bool, str]:
 
 def parse_pacemaker(reply: JsonValue) -> Pacemaker:
     """From ``crm_mon --output-as=xml``."""
-    root = _monitor(reply)
+    root = _result(reply)
     failures = tuple(f"{each.get('op_key')} on {each.get('node')}: {each.get('exitstatus')}"
                      for each in root.iterfind("failures/failure"))
     options = root.find("summary/cluster_options")
@@ -285,9 +285,17 @@ def _fenced(root: etree._Element) -> dict[str, float]:
     return found
 
 
+def parse_controller(reply: JsonValue) -> str:
+    """The state of the node's controller, such as ``S_IDLE``. From ``crmadmin --status --output-as=xml``."""
+    controller = _result(reply, "crmadmin").find("crmd")
+    if controller is None:
+        raise Unreadable("Pacemaker's controller does not answer")
+    return controller.get("state", "")
+
+
 def parse_placements(reply: JsonValue) -> Placements:
     """From ``crm_mon --output-as=xml``."""
-    root = _monitor(reply)
+    root = _result(reply)
     nodes = _nodes(root)
     return Placements(
         *_controller(root),

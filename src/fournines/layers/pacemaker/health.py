@@ -36,6 +36,7 @@ from fournines.layers.pacemaker import (
 )
 from fournines.layers.pacemaker.answers import (
     CONFIGURATION,
+    CONTROLLER,
     COROSYNC_CONF,
     DEVICE,
     FENCING,
@@ -54,6 +55,8 @@ def probes(site: Site, desired: str) -> tuple[Probe, ...]:
     names = site.controllers
     monitor = Run(("crm_mon", "--one-shot", "--inactive", "--output-as=xml"), check=False, timeout_s=_PROBE_S)
     compare = Run((artifacts.LOAD_SCRIPT, "compare"), stdin=desired, timeout_s=2 * _PROBE_S)
+    state = {name: Run(("crmadmin", f"--status={name}", "--output-as=xml"), check=False, timeout_s=_PROBE_S)
+             for name in names}
     return (
         Probe(QUORUM, dict.fromkeys(names, Run(("corosync-quorumtool", "-s"), check=False,
                                                timeout_s=_PROBE_S)), answers.parse_quorum),
@@ -66,6 +69,7 @@ def probes(site: Site, desired: str) -> tuple[Probe, ...]:
               replies.succeeded),
         Probe(PACEMAKER, dict.fromkeys(names, monitor), answers.parse_pacemaker),
         Probe(RESOURCES, dict.fromkeys(names, monitor), answers.parse_placements),
+        Probe(CONTROLLER, state, answers.parse_controller),
         Probe(CONFIGURATION, dict.fromkeys(names, compare), answers.parse_difference),
         Probe(FENCING, dict.fromkeys(names, Run((artifacts.TEST_SCRIPT, "report"))),
               answers.parse_self_tests),
@@ -107,6 +111,14 @@ def _is_dc(cluster: answers.Pacemaker, node: str) -> Judgement:
 MANAGES = Check(PACEMAKER, answers.Pacemaker, "Pacemaker manages all its resources", _is_managed,
                 names_node=False)
 IS_DC = Check(PACEMAKER, answers.Pacemaker, "it is Pacemaker's DC", _is_dc)
+
+
+def idle(site: Site) -> Predicate:
+    """Pacemaker has finished all that it can do. Unlike ``settled``, this holds beside a broken resource."""
+    def judge(state: str, _node: str) -> Judgement:
+        return Judgement(state == "S_IDLE", f"Pacemaker's controller is in state {state}", seen=state)
+
+    return OnAny(site.controllers, Check(CONTROLLER, str, "Pacemaker's DC is idle", judge))
 
 
 def as_desired(which: str) -> Predicate:

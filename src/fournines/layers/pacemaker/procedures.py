@@ -38,7 +38,7 @@ _READY_S, _SETTLED_S = 180.0, 600.0
 
 def services(site: Site) -> tuple[Service, ...]:
     """Restarting Corosync also stops Pacemaker, which first moves its resources away. So members restart one
-    at a time, and only while all others are healthy.
+    at a time, and only while all others are healthy. The next one waits until the resources have started.
 
     A joining member starts last, because Pacemaker at once runs the cluster's resources on it."""
     names, new = site.controllers, site.joining_controllers
@@ -49,16 +49,16 @@ def services(site: Site) -> tuple[Service, ...]:
     joined = All((*_joined(site), *((watchdog.HELD,) if guarded else ())))
     return (
         *arbitrator.services(site, healthy),
-        Service(artifacts.COROSYNC_UNIT, names, (*artifacts.COROSYNC_FILES, *guarded), Gate(joined, _READY_S),
-                others_ok=others, former_files=(artifacts.AUTHKEY,),
+        Service(artifacts.COROSYNC_UNIT, names, (*artifacts.COROSYNC_FILES, *guarded),
+                Gate(joined, _SETTLED_S), others_ok=others, former_files=(artifacts.AUTHKEY,),
                 needs=(CHECK_COROSYNC, authkey.LOAD, watchdog.ARM if guarded else watchdog.DISARM,
                        *arbitrator.needed_by_corosync(site)),
                 live_change=nodelist.live_change(site), starts_last=new,
                 # If Pacemaker is restarted again while it joins, it needs minutes to rejoin.
-                dependents=((artifacts.PACEMAKER_UNIT, health.online()),),
+                dependents=((artifacts.PACEMAKER_UNIT, All((health.online(), health.idle(site)))),),
                 before_last=(nodelist.PURGE, loaded)),
         Service(artifacts.PACEMAKER_UNIT, names, (*artifacts.PACEMAKER_FILES, *cached),
-                Gate(All((health.QUORATE, health.online())), _READY_S), others_ok=others,
+                Gate(All((health.QUORATE, health.online())), _SETTLED_S), others_ok=others,
                 needs=(TEST_FENCING, SEED, restart_of("membership", artifacts.COROSYNC_UNIT),
                        *site.exchange.before_pacemaker), starts_last=new, before_last=(units.JOIN_COROSYNC,)),
     )
