@@ -38,17 +38,4 @@ layers:
     scratch: false               # lab
     services: [keystone, glance, cinder]
   membership:
-    fencing: lab                 # the lab's virtual BMCs; on real hosts, list the fence devices:
-    # fencing:
-    #   - agent: fence_redfish
-    #     parameters: {username: fournines, ssl_secure: true}
-    #     nodes:
-    #       node1: {ip: 192.168.43.81, systems_uri: /redfish/v1/Systems/1}
-    #       node2: {ip: 192.168.43.82, systems_uri: /redfish/v1/Systems/1}
-    #       node3: {ip: 192.168.43.83, systems_uri: /redfish/v1/Systems/1}
-    #     secrets: {password: bmc}          # set once: FOURNINES_SECRET_FENCING_BMC=... fournines apply
-    #   - agent: fence_apc                  # the fallback if the BMC does not respond, e.g. after a power loss
-    #     level: 2
-    #     parameters: {ip: 192.168.43.90, username: fournines}
-    #     nodes: {node1: {plug: 1}, node2: {plug: 2}, node3: {plug: 3}}
-    #     secrets: {password: pdu}
+    fencing: lab                 # on real hosts, list the BMCs: docs/layers/membership.md

@@ -34,6 +34,7 @@ def test_every_example_passes_check_with_the_firewall_and_tls(name, capsys):
     assert "firewall" in cluster.layers
     assert not cluster.specs.firewall.backend_clients
     assert not is_written_for_a_lab(cluster)
+    assert cluster.specs.membership.fencing != "lab"
     assert set(cluster.choices.off) <= {("tls",)}
     assert bool(cluster.tls.apis) != ("TLS needs" in capsys.readouterr().out)
     assert cluster.tls.apis or "membership" in cluster.layers

@@ -78,6 +78,18 @@ def test_a_cloud_runs_in_containers_unless_it_keeps_its_settings(example: str) -
     assert Driver.QEMU in drivers(real)
 
 
+def test_only_fence_devices_outside_the_lab_are_substituted() -> None:
+    real = written("two-node-arbitrator")
+    assert [set(device.nodes) for device in real.cluster.specs.membership.fencing] == [{"node1", "node2"}]
+    in_lab, said = planned(real)
+    assert in_lab.cluster.specs.membership.fencing == "lab"
+    assert "its own BMC" in said
+
+    real.file.write_text(real.file.read_text().replace("192.0.2.2}", "192.168.42.254}"))
+    real = api.load(real.file)
+    assert planned(real)[0].cluster.specs.membership == real.cluster.specs.membership
+
+
 def test_tunnels_on_the_management_network_keep_the_kernel_datapath() -> None:
     file = written("smallest").file
     file.write_text(file.read_text().replace(", tunnel_network: tunnel", ""))

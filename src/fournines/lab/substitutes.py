@@ -16,6 +16,7 @@ from fournines.layers.nftables.spec import FirewallSpec
 from fournines.layers.nova_compute.spec import ComputeSpec
 from fournines.layers.openstack.settings import ApiSettings
 from fournines.layers.ovn.spec import OvnSpec
+from fournines.layers.pacemaker.spec import LAB, WATCHDOG, MembershipSpec
 from fournines.layers.swift.spec import SwiftSpec
 
 _OSD_FILE, _SCRATCH_GIB = "10GiB", 1
@@ -69,12 +70,25 @@ def _hardware(cluster: Cluster) -> Iterator[tuple[str, object, str]]:
         yield "compute", emulated, "emulation for KVM and the computes' hardware"
     if (ovn := cluster.spec(OvnSpec)) and ovn.datapath != "userspace" and _has_own_tunnel_network(cluster):
         yield "ovn", replace(ovn, datapath="userspace", node_datapaths={}), "the userspace datapath"
+    if (membership := cluster.spec(MembershipSpec)) and _needs_other_bmcs(cluster, membership):
+        yield ("membership", replace(membership, fencing=LAB, fencing_ca=""),
+               "its own BMC for the fence devices, and that BMC's shorter timers")
     if api := cluster.spec(ApiSettings):
         if api.scratch and api.scratch.size_gib > _SCRATCH_GIB:
             api = replace(api, scratch=replace(api.scratch, size_gib=_SCRATCH_GIB))
             yield "api", api, f"{_SCRATCH_GIB} GiB of scratch space"
         if compute and api.workers != 1:
             yield "api", replace(api, workers=1), "one worker for each service"
+
+
+def _needs_other_bmcs(cluster: Cluster, membership: MembershipSpec) -> bool:
+    """Whether there are fence devices, and none of them has the address of the lab's BMC."""
+    if isinstance(membership.fencing, str):
+        return False
+    own = str(cluster.client_address(cluster.networks["management"]))
+    addresses = {device.parameters_of(node.name).get("ip") for device in membership.fencing
+                 for node in cluster.fenced_nodes if device.agent != WATCHDOG}
+    return bool(addresses) and own not in addresses
 
 
 def _has_own_tunnel_network(cluster: Cluster) -> bool:
