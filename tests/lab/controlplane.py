@@ -36,6 +36,7 @@ HEALTHY_TIMEOUT_S = 600.0
 DEPLOY_TIMEOUT_S = 7200.0
 CLEANUP_TIMEOUT_S = 600.0
 _CACHE = str(wheels.cache().parents[1])   # the user's, or each lab would download the wheels again
+_COMMAND = Path(sys.executable).with_name("fournines")
 Event = dict[str, object]
 
 
@@ -80,6 +81,7 @@ class ControlPlane:
     """A copy of a cluster file in its own folder, which is also the commands' home directory."""
 
     file: Path
+    command: Path = _COMMAND
 
     @property
     def lab(self) -> Lab:
@@ -101,8 +103,7 @@ class ControlPlane:
 
     def start(self, *argv: str | Path, within: Sequence[str] = ()) -> subprocess.Popen[str]:
         """Start a command, which the caller must stop. ``within`` is a command prefix."""
-        command = Path(sys.executable).with_name("fournines")
-        return subprocess.Popen([*within, command, *map(str, argv)], cwd=self.file.parent,
+        return subprocess.Popen([*within, self.command, *map(str, argv)], cwd=self.file.parent,
                                 stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
                                 env={**os.environ, "HOME": str(self.file.parent), "XDG_CACHE_HOME": _CACHE})
 
@@ -124,7 +125,7 @@ class ControlPlane:
         Gaps are not compared with the recovery target, which a busy host can miss. For the same reason, a
         request does not count if its client timed out while the host had no idle CPU.
         """
-        bin_first = f"PATH={shlex.quote(str(Path(sys.executable).parent))}:$PATH"
+        bin_first = f"PATH={shlex.quote(str(self.command.parent))}:$PATH"
         skipped = [f"--skip={path}" for path in skip]
         done = self.run("drill", "run", "no-fault", self.file, *skipped, "--json", "--during",
                         " && ".join((bin_first, *commands)), timeout_s=timeout_s)

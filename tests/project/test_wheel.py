@@ -3,47 +3,20 @@
 from __future__ import annotations
 
 import json
-import os
-import subprocess
-import sys
-import venv
 from pathlib import Path
 
 import pytest
 
+from installations import ROOT, build_wheel, installed, run
 from tls_cluster import write_site_files
 
-ROOT = Path(__file__).resolve().parents[2]
 EXAMPLES = sorted(path.stem for path in (ROOT / "examples").rglob("*.yaml")
                   if path.parent.name in ("examples", "sites"))
 
 
-def run(*argv: str | Path, cwd: Path) -> str:
-    """PYTHONPATH could lead to the checkout instead of the wheel."""
-    environment = {name: value for name, value in os.environ.items() if name != "PYTHONPATH"}
-    done = subprocess.run([str(part) for part in argv], cwd=cwd, env=environment, capture_output=True,
-                          text=True, check=False)
-    assert done.returncode == 0, done.stdout + done.stderr
-    return done.stdout
-
-
-def installed(where: Path, *installations: tuple[str | Path, ...]) -> Path:
-    """A new virtual environment after each ``pip install``; its ``bin`` directory."""
-    venv.create(where)
-    python = where / "bin" / "python"
-    # Reuse this environment's pip and skip byte-compiling. Either would take longer than the installation.
-    for arguments in installations:
-        run(sys.executable, "-m", "pip", "--python", python, "install", "--quiet", "--no-compile", *arguments,
-            cwd=where)
-    return python.parent
-
-
 @pytest.fixture(scope="module")
 def wheel(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    where = tmp_path_factory.mktemp("wheel")
-    run(sys.executable, "-m", "build", "--wheel", "--no-isolation", "--outdir", where, ROOT, cwd=where)
-    (built,) = where.glob("*.whl")
-    return built
+    return build_wheel(tmp_path_factory.mktemp("wheel"))
 
 
 @pytest.fixture(scope="module")
