@@ -28,6 +28,13 @@ def test_a_stopped_corosync_is_unreadable() -> None:
         answers.parse_quorum(silent)
 
 
+def test_the_controllers_state_is_read() -> None:
+    assert answers.parse_controller(reply("crmadmin.xml")) == "S_IDLE"
+    silent = '<pacemaker-result><status code="113" message="Not applicable"/></pacemaker-result>'
+    with pytest.raises(Unreadable, match="crmadmin: Not applicable"):
+        answers.parse_controller({"rc": 113, "stdout": silent, "stderr": ""})
+
+
 def test_links_are_told_apart() -> None:
     assert answers.parse_links(reply("links")) == answers.Links(4, ())
     assert answers.parse_links(reply("links-one-cut")) == answers.Links(3, ("link 1 to 10.0.42.102 is down",))

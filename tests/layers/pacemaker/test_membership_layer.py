@@ -40,6 +40,7 @@ from fournines.layers.common.layer import Site
 from fournines.layers.pacemaker import LAYER, artifacts, configuration, fencing, health, procedures
 from fournines.layers.pacemaker.answers import (
     CONFIGURATION,
+    CONTROLLER,
     FENCING,
     PACEMAKER,
     Difference,
@@ -291,6 +292,13 @@ def test_no_member_is_touched_while_another_is_lost() -> None:
     assert health.online().evaluate(snapshot, "ctl1").truth is True
     assert health.online(none_lost=True).evaluate(snapshot, "ctl1").truth is False
     assert health.online().evaluate(snapshot, "ctl2").truth is None
+
+
+@pytest.mark.parametrize(("state", "truth"), [("S_IDLE", True), ("S_TRANSITION_ENGINE", False)])
+def test_only_the_dc_tells_whether_pacemaker_is_idle(fenced: Site, state: str, truth: bool) -> None:
+    states = {**dict.fromkeys(NODES, "S_NOT_DC"), "ctl3": state}
+    snapshot = Snapshot({node: {CONTROLLER: said} for node, said in states.items()}, {})
+    assert health.idle(fenced).evaluate(snapshot, "ctl1").truth is truth
 
 
 @pytest.mark.parametrize(("said", "truths"), [
