@@ -35,11 +35,15 @@ _HOLDER: pytest.StashKey[Holder] = pytest.StashKey()
 _NEEDS_VERIFY: pytest.StashKey[bool] = pytest.StashKey()
 
 
+def skip_unless_hostable(*, shared_disks: bool = False) -> None:
+    """Skips, with the reason, if this host cannot run such a lab."""
+    if problems := findings(shared_disks=shared_disks):
+        pytest.skip("; ".join(finding.summary for finding in problems))
+
+
 @pytest.fixture(scope="session")
 def can_host() -> None:
-    """Skips, with the reason, if this host cannot run a lab."""
-    if problems := findings():
-        pytest.skip("; ".join(finding.summary for finding in problems))
+    skip_unless_hostable()
 
 
 @pytest.fixture(scope="session")

@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 
 from fournines.lab.drivers.driver import Power
-from fournines.lab.requirements import findings
 from lab import saved
+from lab.conftest import skip_unless_hostable
 from lab.controlplane import DEPLOY_TIMEOUT_S, ControlPlane, removed_afterwards, up_and_applied
 from lab.labs import recipe_of
 
@@ -22,8 +22,7 @@ Build = Callable[[str, str], AbstractContextManager[ControlPlane]]
 def built(new_folder: Callable[[str], Path], name: str, release: str) -> Iterator[ControlPlane]:
     """A healthy lab of ``lab.labs``, which is removed afterwards."""
     recipe = recipe_of(name, release)
-    if problems := findings(shared_disks=recipe.shared_disks):
-        pytest.skip("; ".join(finding.summary for finding in problems))
+    skip_unless_hostable(shared_disks=recipe.shared_disks)
     folder, is_saved = new_folder(name), recipe.is_saved and not os.environ.get("KEEP_LAB")
     place = saved.place_of(name, recipe.example.read_text(), repr(recipe.changes), repr(recipe.later))
     saved.keep_images()

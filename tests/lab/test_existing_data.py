@@ -4,10 +4,7 @@ from __future__ import annotations
 
 import json
 
-import pytest
-
-from fournines.lab.requirements import findings
-from lab.conftest import on
+from lab.conftest import on, skip_unless_hostable
 from lab.controlplane import only_machines
 
 CLUSTER = """\
@@ -86,8 +83,7 @@ def test_drbd_keeps_an_existing_file_system_and_refills_a_replaced_disk(can_host
 
 
 def test_a_san_volume_is_mounted_only_with_its_own_file_system(can_host, tmp_path):
-    if problems := findings(shared_disks=True):
-        pytest.skip("; ".join(finding.summary for finding in problems))
+    skip_unless_hostable(shared_disks=True)
 
     def mounts():
         return "".join(sh(plane, node, "findmnt --types xfs --noheadings || true") for node in NODES)

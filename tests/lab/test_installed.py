@@ -7,8 +7,8 @@ import re
 import pytest
 
 from fournines.drills.analysis.evaluate import HEALTHY_AGAIN
-from fournines.lab.requirements import findings
 from installations import ROOT, build_wheel, installed
+from lab.conftest import skip_unless_hostable
 from lab.controlplane import ControlPlane, removed_afterwards
 
 
@@ -17,8 +17,7 @@ from lab.controlplane import ControlPlane, removed_afterwards
     ("git", "three-node-shared-disk", "power-off-vip-holder")])
 def test_a_written_file_is_built_and_drilled(source, example, drill, tmp_path, monkeypatch):
     """The second file has real servers' BMCs, for which the lab substitutes its own."""
-    if problems := findings(shared_disks="shared-disk" in example):
-        pytest.skip("; ".join(finding.summary for finding in problems))
+    skip_unless_hostable(shared_disks="shared-disk" in example)
     monkeypatch.delenv("PYTHONPATH", raising=False)
     package = build_wheel(tmp_path) if source == "wheel" else f"git+{ROOT.as_uri()}"
     command = installed(tmp_path / "environment", (package,)) / "fournines"
