@@ -45,11 +45,13 @@ def test_the_vip_has_one_holder_after_keepalived_is_killed(plane: ControlPlane) 
 
 
 def test_a_local_client_of_the_old_holder_gets_a_reset(plane: ControlPlane) -> None:
-    """Otherwise each pooled connection of that node's APIs would cost a later request a timeout."""
+    """Otherwise each pooled connection of that node's APIs would cost a later request a timeout.
+    Its own node aborts it. If the kernel cannot do that, the new holder resets it."""
     (holder,) = plane.owners("192.168.42.101", NODES)
     port = backends.cache_port(open_cluster(plane.file).cluster)
     try:
-        assert on(plane.lab, holder, "python3", "-c", LEFT_BEHIND, str(port)) == "ConnectionResetError"
+        error = on(plane.lab, holder, "python3", "-c", LEFT_BEHIND, str(port))
+        assert error in {"ConnectionAbortedError", "ConnectionResetError"}
     finally:
         on(plane.lab, holder, "systemctl", "start", "keepalived")
     plane.wait_healthy()
