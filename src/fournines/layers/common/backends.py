@@ -66,6 +66,11 @@ def broker_port(cluster: Cluster) -> int:
     return BROKER_TLS_PORT if uses_tls(cluster) else BROKER_PORT
 
 
+def rpc_virtual_hosts(cluster: Cluster) -> tuple[str, ...]:
+    """The broker's virtual hosts that carry the services' calls: Nova's, and that of the others."""
+    return tuple(dict.fromkeys((VIRTUAL_HOST, cluster.specs.messaging.rpc_virtual_host)))
+
+
 def cache_port(cluster: Cluster) -> int:
     """The port of memcached on the VIP."""
     return CACHE_TLS_PORT if uses_tls(cluster) else CACHE_PORT

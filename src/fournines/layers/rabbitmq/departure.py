@@ -122,7 +122,7 @@ def delete_rpc_queues(site: Site, departure: Departure) -> Work:
     # A host may be an FQDN. Cinder adds @ and a back end, also to the cluster's name, whose queue must stay.
     ending = "[.]" if site.cluster.name in names else "[.@]"
     pattern = f"^({_TOPICS})[.]({'|'.join(names)})({ending}|$)"
-    hosts = dict.fromkeys((backends.VIRTUAL_HOST, site.cluster.specs.messaging.rpc_virtual_host))
+    hosts = backends.rpc_virtual_hosts(site.cluster)
     listed = ", ".join(f'<<"{host}">>' for host in hosts)
     question = ('ready = rabbit_boot_state:get(), [io:format("~s~n", [Name])'
                 " || {resource, Host, _, Name} <- rabbit_amqqueue:list_names(),"

@@ -14,6 +14,7 @@ from fournines.blueprint.requests import NODE_PYTHON, Run
 from fournines.blueprint.scripts import source
 from fournines.blueprint.snapshot import Probe, Snapshot
 from fournines.cluster.topology import COMPUTE
+from fournines.layers.common import backends
 from fournines.layers.common.layer import Site
 from fournines.layers.openstack.services.nova.work import COMPUTE_UNIT
 from fournines.layers.openstack.tenant_work.description import Daemon
@@ -22,8 +23,9 @@ stdout = replies.stdout   # for operations/repair.py
 JOBS, QUEUES = "api.daemon_jobs", "api.rpc_queues"
 _ASK_S = 600.0
 # Only the queues that are not empty, because a reply has at most 1 MiB. One without a leader has no count.
-_LIST_QUEUES = ("rabbitmqctl --silent list_queues name messages"
-                """ | awk '$2 != "0" && $1 !~ /_fanout/ {print $1}'""")
+# If a broker does not answer, rabbitmqctl ends its short list with badrpc, and exits with 0.
+_LIST_QUEUES = ('for host; do rabbitmqctl --silent --vhost "$host" list_queues name messages || exit; done'
+                """ | awk '/^[{]:badrpc/ {exit 1} $2 != "0" && $1 !~ /_fanout/ {print $1}'""")
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,7 +69,8 @@ def jobs_probe(site: Site, suspects: Iterable[Suspects]) -> Probe:
 
 def queues_probe(site: Site) -> Probe:
     """Its value is the names of the queues in which something waits."""
-    request = Run(("bash", "-o", "pipefail", "-c", _LIST_QUEUES), timeout_s=120.0)
+    hosts = backends.rpc_virtual_hosts(site.cluster)
+    request = Run(("bash", "-o", "pipefail", "-c", _LIST_QUEUES, "bash", *hosts), timeout_s=120.0)
     return Probe(QUEUES, dict.fromkeys(site.controllers, request), replies.words)
 
 
