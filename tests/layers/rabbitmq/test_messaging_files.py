@@ -83,6 +83,8 @@ def test_peer_connections_set_tcp_user_timeout(site: Site) -> None:
     kernel = dict(item.items for item in advanced.items)[erlang.Atom("kernel")]
     for name in ("inet_dist_listen_options", "inet_dist_connect_options"):
         assert dict(item.items for item in kernel.items)[erlang.Atom(name)] == erlang.List((option,))
+    to_epmd = dict(item.items for item in kernel.items)[erlang.Atom("inet_default_connect_options")]
+    assert option in to_epmd.items
 
 
 def test_rabbitmq_4_takes_a_checkpoint_every_64_entries(site: Site) -> None:

@@ -13,7 +13,7 @@ DEFINITIONS: tuple[Definition, ...] = (
                   "ticks are too close together for a busy scheduler."),
     Share("rabbitmq.peer_user_timeout", 0.3, of=BACKENDS_WITHIN, at_least=0.8, at_most=30.0,
           source="tcp(7) TCP_USER_TIMEOUT; Erlang kernel(6) inet_dist_connect_options, "
-                 "inet_dist_listen_options",
+                 "inet_dist_listen_options, inet_default_connect_options",
           because="A host that acknowledges nothing is powered off or cut off. The kernel detects that "
                   "sooner than net ticks."),
     Fixed("rabbitmq.heartbeat", 60, source="RabbitMQ heartbeats guide (default 60, whole seconds)",

@@ -205,6 +205,9 @@ def _listeners(cluster: Cluster, node: Node) -> dict[str, Scalar]:
 
 def _advanced(site: Site, node: Node) -> erlang.Term:
     options = erlang.List((_user_timeout(site),))
+    # For the connection to a peer's epmd: without a timeout, each call to a lost broker waits 7 s
+    # (net_setuptime). -erl_epmd_port would avoid epmd, but also keep the peers from answering rabbitmqctl.
+    no_delay = erlang.Tuple((erlang.Atom("nodelay"), erlang.Atom("true")))   # RabbitMQ's default
     queues: dict[str, erlang.Term] = {"quorum_cluster_size": replicas(len(site.controllers))}
     if _takes_checkpoints(site):   # Ra refuses earlier ones. A replica keeps the value of its creation.
         queues["quorum_min_checkpoint_interval"] = CHECKPOINT_ENTRIES
@@ -212,7 +215,8 @@ def _advanced(site: Site, node: Node) -> erlang.Term:
         "kernel": erlang.proplist({
             "inet_dist_use_interface": _address(node.replication),
             "inet_dist_listen_options": options,
-            "inet_dist_connect_options": options}),
+            "inet_dist_connect_options": options,
+            "inet_default_connect_options": erlang.List((no_delay, _user_timeout(site)))}),
         "rabbit": erlang.proplist(queues),
         "aten": erlang.proplist({"poll_interval": site.timers.ms("rabbitmq.aten_poll_interval")}),
     })
@@ -231,14 +235,11 @@ def _environment(site: Site, node: Node, spec: MessagingSpec) -> environment.Doc
     if site.cluster.tls.backends:
         resolver += f" -proto_dist inet_tls -ssl_dist_optfile {DISTRIBUTION_TLS}"
     schedulers = f" +S {spec.schedulers}:{spec.schedulers}" if spec.schedulers else ""
-    # Brokers do not ask each other's epmd. That connection has no TCP_USER_TIMEOUT, so each call to a lost
-    # broker would wait 7 s (net_setuptime).
-    known_port = f" -erl_epmd_port {DISTRIBUTION_PORT}" if spec.pattern != "active-passive" else ""
     return environment.document({
         "NODENAME": member(node.name),
         "ERL_EPMD_ADDRESS": node.replication,
         **({"ENABLED_PLUGINS_FILE": PLUGINS} if has_metrics(site.cluster) else {}),
-        "SERVER_ADDITIONAL_ERL_ARGS": resolver + known_port + schedulers,
+        "SERVER_ADDITIONAL_ERL_ARGS": resolver + schedulers,
         # RabbitMQ 4 passes these through ERL_FLAGS, where Erlang removes bare quotes.
         "CTL_ERL_ARGS": resolver.replace('"', '\\"') if site.distribution.rabbitmq >= (4, 0) else resolver,
     })
