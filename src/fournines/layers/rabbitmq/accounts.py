@@ -11,7 +11,7 @@ from fournines.blueprint.contribution import BrokerAccount
 from fournines.cluster.topology import Cluster
 from fournines.formats import rabbitmq
 from fournines.layers.common import oslo
-from fournines.layers.common.backends import VIRTUAL_HOST
+from fournines.layers.common.backends import VIRTUAL_HOST, rpc_virtual_hosts
 from fournines.layers.common.layer import Site
 from fournines.layers.rabbitmq import policies
 
@@ -33,8 +33,8 @@ def site_definitions(site: Site, queue_type: str = "quorum") -> rabbitmq.Definit
         for login in site.logins(account.user, account.secret):
             users.append(rabbitmq.User(login.user, _hashed(login.user, login.password, further), tags))
             permissions += [rabbitmq.Permission(login.user, host, *_patterns(account)) for host in hosts]
-    every_host = dict.fromkeys((VIRTUAL_HOST, site.cluster.specs.messaging.rpc_virtual_host, DRILL_VHOST))
-    return rabbitmq.Definitions(tuple(users), tuple(every_host), tuple(permissions),
+    every_host = (*rpc_virtual_hosts(site.cluster), DRILL_VHOST)
+    return rabbitmq.Definitions(tuple(users), every_host, tuple(permissions),
                                 policies=bounds, default_queue_type=queue_type)
 
 

@@ -11,7 +11,7 @@ from fournines.blueprint.contribution import Exchange
 from fournines.blueprint.datasets import Dataset, pipeline
 from fournines.cluster.rotation import SUFFIX
 from fournines.cluster.topology import Cluster
-from fournines.layers.common.backends import VIRTUAL_HOST
+from fournines.layers.common.backends import rpc_virtual_hosts
 from fournines.layers.rabbitmq.accounts import DRILL_ACCOUNT, DRILL_VHOST
 from fournines.layers.rabbitmq.artifacts import DATADIR
 from fournines.layers.rabbitmq.health import RETRIED
@@ -26,7 +26,7 @@ def datasets(cluster: Cluster, requests: Exchange) -> tuple[Dataset, ...]:
     """Any running broker has all definitions."""
     users = frozenset(account.user + suffix for account in (*requests.broker_accounts, DRILL_ACCOUNT)
                       for suffix in ("", SUFFIX))
-    hosts = (VIRTUAL_HOST, cluster.specs.messaging.rpc_virtual_host, DRILL_VHOST)
+    hosts = (*rpc_virtual_hosts(cluster), DRILL_VHOST)
     return (Dataset(
         "broker-definitions.json", "the broker's definitions",
         tuple(node.name for node in cluster.controllers),
