@@ -17,6 +17,7 @@ from fournines.engine.verify import verify_one
 from fournines.findings import Severity
 from fournines.layers.haproxy import health
 from fournines.layers.ovn.maintenance import parse_routers
+from fournines.on_node.openstack import errands
 from fournines.operations import staging
 from fournines.operations.nodes import maintenance
 from fournines.operations.nodes.batches import Batch
@@ -63,6 +64,11 @@ def test_the_steps_run_in_order_and_have_their_probes(context_of, example, node,
         assert context.store.mask(shown) == shown
     order = [name.partition(":")[0] for (name,) in graph.levels(blueprint.needs)]
     assert [name for at, name in enumerate(order) if order[at - 1:at] != [name]] == layers.split()
+
+
+def test_a_resume_outwaits_the_warm_up_after_a_boot(context_of) -> None:
+    (resume,) = maintenance.resume_stages(context_of("three-controllers.yaml"), Batch(("ctl1",)))
+    assert resume.healthy_within_s > errands.WARM_UP_S
 
 
 @pytest.mark.parametrize(("example", "node", "scripts"), [

@@ -16,7 +16,6 @@ from fournines.blueprint.operation import Work, can_spare
 from fournines.blueprint.predicate import All, Fact, OnAny
 from fournines.cluster.topology import Cluster
 from fournines.cluster.wording import proposal
-from fournines.engine.apply import COMES_LATE_S
 from fournines.engine.observe import consulted
 from fournines.engine.verify import verify_one
 from fournines.errors import Refused
@@ -126,8 +125,10 @@ def _drain(context: Context, node: str) -> Work:
 
 
 def resume_stages(context: Context, batch: Batch,
-                  healthy_within_s: float | None = COMES_LATE_S) -> list[Stage]:
-    """The stages that undo a drain. They end when every invariant holds."""
+                  healthy_within_s: float | None = BOOT_WITHIN_S) -> list[Stage]:
+    """The stages that undo a drain. They end when every invariant holds.
+
+    The nodes may have just booted, and their APIs then get no requests until they have warmed up."""
     def work_of(node: str) -> Work:
         return (host.begin_resume(context.site, node)
                 .then(context.in_phases(Resume, lambda life: life.resume, node))
