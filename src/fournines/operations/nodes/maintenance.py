@@ -46,7 +46,8 @@ def resume(node: str) -> Operation:
     async def stages(context: Context) -> list[Stage]:
         await _require_reachable(context, node)
         if node in context.repairs.computes:
-            return await return_stages(context, node, resume_stages(context, Batch((node,)), None))
+            resuming = resume_stages(context, Batch((node,)), None)
+            return await return_stages(context, node, resuming, BOOT_WITHIN_S)
         return resume_stages(context, Batch((node,)))
 
     return Operation(f"resume {node}", stages)

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from fournines.blueprint import out_for_repair
-from fournines.engine.apply import COMES_LATE_S
 from fournines.layers.ceph import blocklist
 from fournines.layers.nova_compute import returning
 from fournines.layers.openstack.services.nova.evacuation import Evacuation
@@ -13,7 +12,8 @@ from fournines.operations.nodes.evacuation import compute_in_nova
 from fournines.operations.operation import Context, Stage, Steps
 
 
-async def return_stages(context: Context, node: str, resuming: Sequence[Stage]) -> list[Stage]:
+async def return_stages(context: Context, node: str, resuming: Sequence[Stage],
+                        healthy_within_s: float) -> list[Stage]:
     """``resuming`` are the ordinary stages. The record changes last, so a repeated run continues."""
     site, cluster, repair = context.site, context.opened.cluster, context.repairs.computes[node]
     copies = await context.observe((out_for_repair.probe(site.controllers),))
@@ -31,4 +31,4 @@ async def return_stages(context: Context, node: str, resuming: Sequence[Stage]) 
     in_nova = (returning.start_nova(site, node, nova.is_cleaned_up).then(nova.restart(restartable))
                .then(nova.enable()).then(recording).then(nova.await_restarts(restartable)))
     context.skipped = tuple(name for name in context.skipped if name != node)
-    return [*stages, *resuming, Steps(f"return {node} to service", in_nova, COMES_LATE_S)]
+    return [*stages, *resuming, Steps(f"return {node} to service", in_nova, healthy_within_s)]
