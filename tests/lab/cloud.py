@@ -71,7 +71,8 @@ def create_instance(plane: ControlPlane, *, with_volume: bool = True) -> str:
         listed = openstack(plane, "floating", "ip", "list", "--port=test", "-fvalue", "-cFloating IP Address")
         return listed.strip()
     key = plane.file.parent / "key"
-    subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key], check=True)
+    if not key.exists():   # it outlasts the lab's return to its saved state
+        subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key], check=True)
     image = plane.run("lab", "guest-image").out.strip()
     for command in (
         f"image create --disk-format raw --file {image} test",
