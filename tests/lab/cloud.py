@@ -7,6 +7,7 @@ import subprocess
 import time
 from contextlib import contextmanager
 from itertools import pairwise
+from pathlib import Path
 
 from ruamel.yaml import YAML
 
@@ -46,6 +47,14 @@ def add_services(plane: ControlPlane, *names: str) -> None:
     assert applied.code == 0, applied.out + applied.err
 
 
+def guest_public_key(plane: ControlPlane) -> Path:
+    """The key with which ``ssh_words`` logs in. It outlasts the lab's return to its saved state."""
+    key = plane.file.parent / "key"
+    if not key.exists():
+        subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key], check=True)
+    return key.with_suffix(".pub")
+
+
 def ssh_words(plane: ControlPlane, address: str, command: str) -> tuple[str, ...]:
     return ("ssh", "-F/dev/null", f"-i{plane.file.parent}/key", "-oBatchMode=yes", "-oConnectTimeout=30",
             "-oStrictHostKeyChecking=no", "-oUserKnownHostsFile=/dev/null", f"guest@{address}", command)
@@ -70,14 +79,11 @@ def create_instance(plane: ControlPlane, *, with_volume: bool = True) -> str:
     if openstack(plane, "port", "list", "--name", "test", "-fvalue").strip():
         listed = openstack(plane, "floating", "ip", "list", "--port=test", "-fvalue", "-cFloating IP Address")
         return listed.strip()
-    key = plane.file.parent / "key"
-    if not key.exists():   # it outlasts the lab's return to its saved state
-        subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key], check=True)
     image = plane.run("lab", "guest-image").out.strip()
     for command in (
         f"image create --disk-format raw --file {image} test",
         "flavor create --ram 128 --vcpus 1 --disk 1 test",
-        f"keypair create --public-key {key}.pub test",
+        f"keypair create --public-key {guest_public_key(plane)} test",
         "network create test",
         "subnet create --network test --subnet-range 10.20.0.0/24 test",
         "router create --external-gateway public test",

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import subprocess
 import uuid
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
@@ -14,7 +13,7 @@ from typing import Any
 import pytest
 
 from fournines.blueprint import out_for_repair
-from lab.cloud import BOOT_ID, in_guest
+from lab.cloud import BOOT_ID, guest_public_key, in_guest
 from lab.conftest import eventually, on
 from lab.controlplane import ControlPlane
 from lab.rest import GLANCE, NEUTRON, NOVA, Cloud, User, new_member
@@ -108,10 +107,7 @@ def make_template(plane: ControlPlane, admin: User, member: User, undo: ExitStac
     sizes = {"name": f"dead-compute-{uuid.uuid4().hex[:8]}", "ram": 128, "vcpus": 1, "disk": 1}
     flavor = nova(admin, "POST", "/flavors", {"flavor": sizes})["flavor"]["id"]
     undo.callback(nova, admin, "DELETE", f"/flavors/{flavor}")
-    key = plane.file.parent / "key"
-    if not key.exists():
-        subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key], check=True)
-    pair = {"name": "dead-compute", "public_key": key.with_suffix(".pub").read_text()}
+    pair = {"name": "dead-compute", "public_key": guest_public_key(plane).read_text()}
     nova(member, "POST", "/os-keypairs", {"keypair": pair})
     undo.callback(nova, member, "DELETE", "/os-keypairs/dead-compute")
     return {"imageRef": image, "flavorRef": flavor, "key_name": "dead-compute"}
