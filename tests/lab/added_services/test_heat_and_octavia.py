@@ -27,6 +27,10 @@ def test_the_job_of_each_service_succeeds(plane: ControlPlane) -> None:
     assert ALL_SUCCEED in job_verdicts(plane, *during("sleep 60"), *JOBS, *SLOW_PACE)
 
 
+def test_a_slow_stack_create_is_no_error(plane: ControlPlane) -> None:
+    heat.create_while_keystone_stalls(plane)
+
+
 def test_no_load_balancer_or_stack_stays_in_progress_after_a_loss(plane: ControlPlane) -> None:
     # The short pause makes sure that the fault interrupts jobs.
     verdicts = job_verdicts(plane, "power-off-vip-holder", "--watch=1m", *JOBS, "--job-pause=1s",

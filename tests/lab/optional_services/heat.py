@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import itertools
+import time
 from collections.abc import Callable
 
 from lab.conftest import on
 from lab.controlplane import ControlPlane
-from lab.optional_services.client import client, eventually, openstack, shown
+from lab.optional_services.client import CONTROLLERS, client, eventually, openstack, shown
 
 SCALING = """\
 heat_template_version: 2021-04-16
@@ -45,6 +46,20 @@ def use(plane: ControlPlane, name: str, meanwhile: Callable[[], None] = lambda: 
     assert client(plane, "sh", "-c", _POST, url.replace("Signature=", "Signature=x")) == "403"
     assert client(plane, "sh", "-c", _POST, url) == "200"
     eventually(lambda: len(shown(plane, f"network list --name stack-{name}")) == 2, "the group did not grow")
+
+
+def create_while_keystone_stalls(plane: ControlPlane) -> None:
+    """The engine waits two minutes for the stack's trust, and only then replies to the API."""
+    (template := plane.file.parent / "slow.yaml").write_text(SLOW)
+    for node in CONTROLLERS:
+        on(plane.lab, node, "systemd-run", "mariadb", "--execute",
+           "LOCK TABLES keystone.trust WRITE; DO SLEEP(120)")
+    began = time.monotonic()
+    openstack(plane, f"stack create --template {template} --parameter seconds=1 stalled")
+    assert time.monotonic() - began > 100
+    eventually(lambda: shown(plane, "stack show stalled")["stack_status"] == "CREATE_COMPLETE",
+               "the stack is not complete", 2.0)
+    openstack(plane, "stack delete --yes --wait stalled")
 
 
 def start_slow_stack(plane: ControlPlane, node: str) -> str:

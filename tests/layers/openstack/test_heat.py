@@ -48,6 +48,12 @@ def test_any_engine_can_decrypt_and_use_what_another_stored(blueprint):
     assert not [name for section, name in first if section == "trustee" and "project" in name]
 
 
+def test_the_api_waits_longer_for_an_engine_than_other_services_do(blueprint):
+    heats, novas = (int(options(blueprint, "ctl1", path)["DEFAULT", "rpc_response_timeout"])
+                    for path in (heat.CONFIG, "/etc/nova/nova.conf"))
+    assert (heats, novas) == (180, 60)
+
+
 def test_it_is_refused_without_a_broker(tmp_path):
     with pytest.raises(ClusterFileError) as refused:
         cloud(tmp_path, "heat", ("messaging: {}", "messaging: false")).blueprint_with_placeholders()

@@ -51,6 +51,10 @@ DEFINITIONS: tuple[Definition, ...] = (
                   "serves, and must notice that soon."),
     Fixed("oslo.messaging.rpc_response_timeout", 60, source=f"{_RABBIT}, rpc_response_timeout (default 60)",
           because="Calls may take long. Lost connections are detected by heartbeats, not by this."),
+    Share("oslo.messaging.heat_response_timeout", 3, of="oslo.messaging.rpc_response_timeout", at_least=1,
+          at_most=600, grain=1, source=f"{_RABBIT}, rpc_response_timeout (default 60), in heat.conf",
+          because="An engine validates the whole template and logs in to Keystone several times before it "
+                  "replies. If the API gives up first, it answers 500, and the stack is created anyway."),
     Share("oslo.messaging.kombu_reconnect_delay", 1 / 10, of=BACKENDS_WITHIN, at_least=0.1, at_most=1.0,
           source=f"{_RABBIT}, kombu_reconnect_delay (default 1.0)",
           because="A pause before reconnecting, so that a thousand clients do not arrive at once."),

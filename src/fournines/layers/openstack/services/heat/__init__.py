@@ -85,6 +85,7 @@ def _config(site: Site, node: Node) -> ini.Document:
             # Aodh then needs a trust of its own from Heat's, for an alarm that signals a stack.
             **({"allow_trusts_redelegation": True} if "aodh" in spec.services else {}),
             **messaging["DEFAULT"],
+            "rpc_response_timeout": round(site.timers.seconds("oslo.messaging.heat_response_timeout")),
         },
         "clients": {"endpoint_type": "internalURL"},
         "clients_heat": {"endpoint_type": "publicURL"},   # the URLs that instances get
