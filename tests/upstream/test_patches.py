@@ -77,10 +77,9 @@ print(*driver_factory.get_providers() or ["dropped"])
 
 
 @pytest.mark.parametrize(("patch", "program", "ours", "stock", "fault"), [
-    (Patch.NOVA_COMPUTE, NOVA, "nova_compute.nova_compute", "nova.cmd.compute", "waits"),
     (Patch.CEILOMETER, CEILOMETER, "openstack.ceilometer_polling", "ceilometer", "ServiceDisabledException"),
     (Patch.OCTAVIA, OCTAVIA, "openstack.octavia_providers", "octavia", "dropped"),
-], ids=["nova", "ceilometer", "octavia"])
+], ids=["ceilometer", "octavia"])
 def test_a_patch_removes_its_fault(sandbox, patch, program, ours, stock, fault):
     if patch not in sandbox.release.patches:
         pytest.skip("this release runs the stock program")
@@ -88,6 +87,14 @@ def test_a_patch_removes_its_fault(sandbox, patch, program, ours, stock, fault):
     outcomes = [sandbox.python(program.format(module=module)).split()[-1]
                 for module in (stock, f"fournines.on_node.{ours}")]
     assert outcomes == [fault, "works"]
+
+
+def test_the_patched_nova_compute_stops(sandbox):
+    """Nova 34.0 waits for its libvirt threads without the patch. The locked 34.1 ends them itself."""
+    if Patch.NOVA_COMPUTE not in sandbox.release.patches:
+        pytest.skip("this release runs the stock program")
+    patched = NOVA.format(module="fournines.on_node.nova_compute.nova_compute")
+    assert sandbox.python(patched).split()[-1] == "works"
 
 
 HOSTNAMES = """
